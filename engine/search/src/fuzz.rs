@@ -86,6 +86,7 @@ fn part(input: &[u8]) {
     let parts = alloc::vec![Bytes::copy_from_slice(pieces.next().unwrap_or_default()); 2];
     _ = at_once(search::merge(
         &words,
+        100,
         parts,
         Output::default(),
         Pace::new(10),

@@ -117,6 +117,15 @@ impl<'a> Source<'a> {
         })
     }
 
+    /// Whether the first match is JSON's null, for which `load` gives nothing.
+    pub(crate) fn has_null(self, locator: &Locator) -> bool {
+        let Source::Json(root) = self else {
+            return false;
+        };
+        (locator.select(root))
+            .is_ok_and(|all| all.first().is_some_and(|it| it.view() == View::Null))
+    }
+
     /// Like `load`, in one step and in dialect 1.
     pub(crate) fn get(self, locator: &Locator) -> Option<Vec<u8>> {
         at_once(self.load(locator, 1, &mut Pace::endless())).ok()?

@@ -3,10 +3,10 @@
 
 use alloc::vec::Vec;
 
-use reprise_keyspace::data::error::CommandError;
+use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::options::is;
 
-use crate::words::{Words, bad_arguments};
+use crate::words::{Words, bad_arguments, quoting};
 
 const CLAUSES_MAX: usize = 256;
 
@@ -15,6 +15,9 @@ pub(crate) const PROPERTIES_MAX: usize = 4096;
 
 pub(crate) const TOO_MANY_PROPERTIES: CommandError =
     CommandError::fixed("The aggregation has more than 4096 properties");
+
+pub(crate) const OFFSET_WITHOUT_COUNT: CommandError =
+    CommandError::fixed("SEARCH_LIMIT_OVER The `offset` of the LIMIT must be 0 when `num` is 0");
 
 pub(crate) enum Clause<'a> {
     /// Identifiers, each with the name that it gets.
@@ -50,7 +53,7 @@ impl<'a> Clauses<'a> {
     /// Reads a step, if one is next.
     pub(crate) fn take_option(&mut self, words: &mut Words<'a>) -> Result<bool, CommandError> {
         let clause = if words.take("LOAD") {
-            load(words)?
+            load(words, false)?
         } else if words.take("APPLY") {
             let expression = words.value("APPLY")?;
             let name = alias(words)?.unwrap_or(expression);
@@ -60,34 +63,72 @@ impl<'a> Clauses<'a> {
         } else if words.take("GROUPBY") {
             group_by(words)?
         } else if words.take("SORTBY") {
-            let order = order(list(words, "SORTBY")?)?;
+            let order = prefixed_order(words)?;
             let most = words.take("MAX").then(|| words.count("MAX")).transpose()?;
-            Clause::SortBy(order, most.filter(|most| *most > 0))
+            match most.filter(|most| *most > 0) {
+                None if order.is_empty() => return Ok(true),
+                Some(count) if order.is_empty() => Clause::Limit { offset: 0, count },
+                most => Clause::SortBy(order, most),
+            }
         } else if words.take("LIMIT") {
             let (offset, count) = (words.count("LIMIT")?, words.count("LIMIT")?);
+            if count == 0 && offset > 0 {
+                return Err(OFFSET_WITHOUT_COUNT);
+            }
             Clause::Limit { offset, count }
         } else {
             return Ok(false);
         };
+        self.add(clause).map(|()| true)
+    }
+
+    pub(crate) fn add(&mut self, clause: Clause<'a>) -> Outcome {
         if self.0.len() == CLAUSES_MAX {
             return Err(CommandError::fixed(
                 "The aggregation has more than 256 steps",
             ));
         }
-        // For Redis the two are one step, whichever is first.
-        let is_swapped = matches!(
-            (self.0.last(), &clause),
-            (Some(Clause::Limit { .. }), Clause::SortBy(..))
-        );
-        self.0
-            .insert(self.0.len() - usize::from(is_swapped), clause);
-        Ok(true)
+        let is_sort = |it: &Clause<'_>| matches!(it, Clause::SortBy(..));
+        let mut ungrouped =
+            (self.0.iter().rev()).take_while(|it| !matches!(it, Clause::GroupBy(..)));
+        if is_sort(&clause) && ungrouped.any(is_sort) {
+            return Err(CommandError::fixed(
+                "SEARCH_PARSE_ARGS Multiple SORTBY steps are not allowed. Sort multiple fields in a single step",
+            ));
+        }
+        // For Redis these are one step, in any order, and the last number counts.
+        match (self.0.last_mut(), &clause) {
+            (Some(last @ Clause::Limit { .. }), Clause::Limit { .. }) => *last = clause,
+            (Some(Clause::Limit { count, .. }), Clause::SortBy(_, most)) => {
+                *count = most.unwrap_or(*count);
+                self.0.insert(self.0.len() - 1, clause);
+            }
+            _ => self.0.push(clause),
+        }
+        Ok(())
     }
 }
 
 /// The name of a property, whose `@` may be left out.
 pub(crate) fn property(word: &[u8]) -> &[u8] {
     word.strip_prefix(b"@").unwrap_or(word)
+}
+
+/// Refuses a name that is neither a property with its `@` nor a path.
+pub(crate) fn check_prefix(word: &[u8], option: &str) -> Outcome {
+    const MISSING: &str = "SEARCH_PARSE_ARGS Missing prefix: name requires '@' prefix, JSON path require '$' prefix, got: ";
+    match word {
+        [b'@' | b'$', ..] => Ok(()),
+        _ => Err(quoting(MISSING, word, &[" in ", option].concat())),
+    }
+}
+
+/// What follows SORTBY.
+pub(crate) fn prefixed_order<'a>(words: &mut Words<'a>) -> Result<Vec<Sorted<'a>>, CommandError> {
+    let list = list(words, "SORTBY")?;
+    let mut names = list.iter().filter(|it| !is(it, "ASC") && !is(it, "DESC"));
+    names.try_for_each(|name| check_prefix(name, "SORTBY"))?;
+    order(list)
 }
 
 pub(crate) fn list<'a>(
@@ -117,12 +158,19 @@ fn alias<'a>(words: &mut Words<'a>) -> Result<Option<&'a [u8]>, CommandError> {
     words.take("AS").then(|| words.value("AS")).transpose()
 }
 
-fn load<'a>(words: &mut Words<'a>) -> Result<Clause<'a>, CommandError> {
+pub(crate) fn load<'a>(
+    words: &mut Words<'a>,
+    needs_prefixes: bool,
+) -> Result<Clause<'a>, CommandError> {
     if words.take("*") {
         return Ok(Clause::LoadAll);
     }
     let (mut list, mut fields) = (Words(list(words, "LOAD")?), Vec::new());
-    while let Some(identifier) = list.next().map(property) {
+    while let Some(word) = list.next() {
+        if needs_prefixes {
+            check_prefix(word, "LOAD")?;
+        }
+        let identifier = property(word);
         fields.push((identifier, alias(&mut list)?.unwrap_or(identifier)));
     }
     Ok(Clause::Load(fields))
@@ -130,6 +178,13 @@ fn load<'a>(words: &mut Words<'a>) -> Result<Clause<'a>, CommandError> {
 
 fn group_by<'a>(words: &mut Words<'a>) -> Result<Clause<'a>, CommandError> {
     let (properties, mut reducers) = (list(words, "GROUPBY")?, Vec::new());
+    if let Some(bare) = properties.iter().find(|it| !it.starts_with(b"@")) {
+        return Err(quoting(
+            "SEARCH_PARSE_ARGS Bad arguments for GROUPBY: Unknown property `",
+            bare,
+            "`. It needs an @",
+        ));
+    }
     while words.take("REDUCE") {
         if reducers.len() == PROPERTIES_MAX {
             return Err(TOO_MANY_PROPERTIES);

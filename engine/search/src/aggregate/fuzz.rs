@@ -44,6 +44,7 @@ pub(crate) fn steps(input: &[u8]) {
 /// The part of a shard with a few rows.
 async fn own_part(aggregation: &Aggregation, pace: &mut Pace) -> Result<Bytes, CommandError> {
     let values = [
+        Value::Missing,
         Value::Null,
         2.0.into(),
         Value::text(b"a,b"),

@@ -49,7 +49,7 @@ impl<'a> Groups<'a> {
 
     pub(crate) async fn add(&mut self, row: &[Value], held: &mut Held, pace: &mut Pace) -> Outcome {
         let choices = |slot: &usize| match row[*slot].items() {
-            [] => &[Value::Null],
+            [] => &[Value::Missing],
             items => items,
         };
         let (Grouping { slots, reducers }, before) = (self.grouping, held.bytes());
@@ -153,6 +153,8 @@ impl GroupRows<'_> {
         for (reducer, state) in self.reducers.iter().zip(states) {
             row.push(reducer.finish(state, pace).await);
         }
+        // A group has each of its properties.
+        (row.iter_mut().filter(|it| it.is_missing())).for_each(|it| *it = Value::Null);
         pace.spend(LOOKUP + row.len()).await;
         Some(row)
     }

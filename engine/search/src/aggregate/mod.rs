@@ -36,12 +36,13 @@ use reprise_keyspace::module::query::{Finder, Reply};
 
 use candidates::{Candidate, Candidates, Ranking};
 use clauses::Clauses;
+pub(crate) use clauses::OFFSET_WITHOUT_COUNT;
 pub(crate) use cursor_command::cursor;
 pub(crate) use cursors::Cursors;
 use cursors::{Lease, Reading};
 use part::PartWriter;
 use pipeline::{Pipeline, Settings};
-use plan::{Context, Plan, SCORE};
+use plan::{Context, PipelineStep, Plan, SCORE};
 use results::Results;
 use rows::{Origin, Rows, set_measures};
 
@@ -102,6 +103,14 @@ impl Aggregation {
         let (mut aggregation, reading) =
             Aggregation::parse(request, &mut Words(&words[1..]), &definition)?;
         aggregation.settings = Settings::of(d, &aggregation.plan);
+        let most = aggregation.settings.results_max;
+        if (aggregation.plan.steps.iter())
+            .any(|it| matches!(it, PipelineStep::Limit { count, .. } if *count > most))
+        {
+            return Err(CommandError::text(alloc::format!(
+                "SEARCH_LIMIT_OVER LIMIT exceeds maximum of {most}"
+            )));
+        }
         aggregation.allowance = d.allowance_to_reply();
         if let Some(reading) = reading {
             aggregation.lease = cursor_command::open(d, &definition, reading)?;
@@ -115,8 +124,11 @@ impl Aggregation {
         definition: &Definition,
     ) -> Result<(Aggregation, Option<Reading>), CommandError> {
         let (mut clauses, mut reading, mut adds_scores) = (Clauses::default(), None, false);
+        let mut shows_sort_keys = false;
         while !words.is_empty() {
-            if words.take("ADDSCORES") {
+            if words.take("WITHSORTKEYS") {
+                shows_sort_keys = true;
+            } else if words.take("ADDSCORES") {
                 adds_scores = true;
             } else if words.take("WITHCURSOR") {
                 reading.insert(Reading::DEFAULT).take_options(words)?;
@@ -136,7 +148,7 @@ impl Aggregation {
         let mut query = Query::parse(&request, definition)?;
         let mut measures = Vec::from([Some((SCORE, adds_scores))]);
         measures.extend(query.yields.iter().map(|name| Some((&name[..], true))));
-        let plan = Plan::new(
+        let mut plan = Plan::new(
             &clauses,
             &Context {
                 definition,
@@ -145,6 +157,7 @@ impl Aggregation {
                 sorts_all: reading.is_some(),
             },
         )?;
+        plan.shows_sort_keys = shows_sort_keys;
         let needs_scores = plan
             .origins
             .iter()

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! part    an array of bulk strings, each with whole values
-//! value   0 (null) | 1 f64 | 2 length bytes (text) | 3 count value… (list) | 4 count value… (map)
+//! value   0 (missing) | 1 f64 | 2 length bytes (text) | 3 count value… (list) | 4 count value… (map) | 5 (null)
 //! ```
 //!
 //! Numbers are little-endian; lengths and counts have four bytes.
@@ -18,11 +18,12 @@ use crate::expression::Value;
 
 pub(crate) const INVALID: CommandError = CommandError::fixed("ERR A node's reply is not valid");
 
-const NULL: u8 = 0;
+const MISSING: u8 = 0;
 const NUMBER: u8 = 1;
 const TEXT: u8 = 2;
 const LIST: u8 = 3;
 const MAP: u8 = 4;
+const NULL: u8 = 5;
 
 /// A bulk string ends with the value that makes it so long.
 const CHUNK_BYTES: usize = 8 << 10;
@@ -56,6 +57,7 @@ impl PartWriter {
     pub(crate) fn value(&mut self, value: &Value) {
         for value in value.walk() {
             match value {
+                Value::Missing => self.open.push(MISSING),
                 Value::Null => self.open.push(NULL),
                 Value::Number(number) => {
                     self.open.push(NUMBER);
@@ -135,6 +137,7 @@ fn read_value(bytes: &mut &[u8], depth: usize) -> Option<Value> {
     }
     let len = |bytes: &mut &[u8]| array(bytes).map(|len| u32::from_le_bytes(len) as usize);
     match *bytes.split_off_first()? {
+        MISSING => Some(Value::Missing),
         NULL => Some(Value::Null),
         NUMBER => array(bytes).map(f64::from_le_bytes).map(Value::Number),
         TEXT => len(bytes)

@@ -6,7 +6,7 @@
 //! its groups, or only the rows that may be wanted. The asked node runs that step again, and the others.
 
 use alloc::collections::VecDeque;
-use alloc::format;
+
 use alloc::vec::Vec;
 
 use reprise_keyspace::data::allowance::Allowance;
@@ -26,6 +26,7 @@ use super::results::Results;
 pub(crate) struct Settings {
     pub groups_max: usize,
     pub results_max: usize,
+
     /// For random samples.
     pub seed: u64,
 }
@@ -180,10 +181,7 @@ impl<'a> Pipeline<'a> {
             }
         }
         if self.rows.len() >= self.results_max {
-            return Err(CommandError::text(format!(
-                "The aggregation has more than {} results (search-max-aggregate-results)",
-                self.results_max
-            )));
+            return Ok(());
         }
         self.held.add(memory_of(&row))?;
         self.rows.push_back(row);
@@ -221,6 +219,7 @@ impl<'a> Pipeline<'a> {
             .add(self.plan.name_bytes().saturating_mul(self.rows.len()))?;
         Ok(Results {
             columns: Vec::clone(&self.plan.columns),
+            sort_key: self.plan.shows_sort_keys.then_some(self.plan.sort_slot),
             rows: self.rows,
             total: self.total,
             memory,

@@ -39,6 +39,10 @@ pub(crate) struct Plan {
     pub steps: Vec<PipelineStep>,
     /// What the client sees of the last rows.
     pub columns: Vec<Column>,
+    /// The slot by which they are sorted first.
+    pub sort_slot: Option<usize>,
+    /// WITHSORTKEYS.
+    pub shows_sort_keys: bool,
 }
 
 pub(crate) enum PipelineStep {
@@ -78,14 +82,16 @@ impl Formula {
 pub(crate) struct Column {
     /// A text.
     name: Value,
-    slot: usize,
+    pub slot: usize,
     shown: Shown,
+    /// Its numbers are as a key has them, and are not rounded.
+    pub is_exact: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Shown {
     Always,
-    UnlessNull,
+    UnlessMissing,
     /// The column has a map, whose names and values are shown instead, unless other columns have those names.
     Spread,
 }
@@ -95,17 +101,26 @@ pub(crate) fn shown_values<'a>(
     columns: &'a [Column],
     row: &'a [Value],
 ) -> impl Iterator<Item = (&'a Value, &'a Value)> {
-    let is_free = move |name: &Value| !columns.iter().any(|it| it.name == *name);
-    columns.iter().flat_map(move |column| {
-        let (own, spread) = match (&row[column.slot], column.shown) {
+    columns.iter().flat_map(|it| it.shown_values(columns, row))
+}
+
+impl Column {
+    /// The names and values that it shows of a row, as one of `all`.
+    pub(crate) fn shown_values<'a>(
+        &'a self,
+        all: &'a [Column],
+        row: &'a [Value],
+    ) -> impl Iterator<Item = (&'a Value, &'a Value)> {
+        let is_free = move |name: &Value| !all.iter().any(|it| it.name == *name);
+        let (own, spread) = match (&row[self.slot], self.shown) {
             (Value::List(map), Shown::Spread) => (None, map.items.as_chunks().0),
-            (_, Shown::Spread) | (Value::Null, Shown::UnlessNull) => (None, &[][..]),
-            (value, _) => (Some((&column.name, value)), &[][..]),
+            (_, Shown::Spread) | (Value::Missing, Shown::UnlessMissing) => (None, &[][..]),
+            (value, _) => (Some((&self.name, value)), &[][..]),
         };
         let spread = spread.iter().map(|[name, value]| (name, value));
         own.into_iter()
             .chain(spread.filter(move |(name, _)| is_free(name)))
-    })
+    }
 }
 
 /// What a plan depends on besides its steps.
@@ -126,17 +141,19 @@ impl Plan {
                 origins: Vec::new(),
                 steps: Vec::new(),
                 columns: Vec::new(),
+                sort_slot: None,
+                shows_sort_keys: false,
             },
             slots: BTreeMap::new(),
             group_width: None,
             loads_all: clauses.0.iter().any(|it| matches!(it, Clause::LoadAll)),
-            is_sorted: false,
+            exact_in_group: Vec::new(),
             properties: 0,
             expression_bytes: 0,
         };
         for (number, measure) in context.measures.iter().enumerate() {
             if let Some((name, true)) = measure {
-                planner.define(name, Origin::Measure(number), Shown::UnlessNull)?;
+                planner.define(name, Origin::Measure(number), Shown::UnlessMissing)?;
             }
         }
         for (at, clause) in clauses.0.iter().enumerate() {
@@ -172,7 +189,8 @@ struct Planner<'a> {
     /// After a GROUPBY, the number of slots in a row.
     group_width: Option<usize>,
     loads_all: bool,
-    is_sorted: bool,
+    /// After a GROUPBY, [`Column::is_exact`] for the slots that it fills.
+    exact_in_group: Vec<bool>,
     /// How often one was defined or used.
     properties: usize,
     expression_bytes: usize,
@@ -194,12 +212,10 @@ impl Planner<'_> {
             }
             Clause::LoadAll => {
                 if !self.plan.columns.iter().any(|it| it.shown == Shown::Spread) {
-                    let (name, slot, shown) = (
-                        Value::Null,
-                        self.new_slot(Origin::AllFields)?,
-                        Shown::Spread,
-                    );
-                    self.plan.columns.push(Column { name, slot, shown });
+                    let slot = self.new_slot(Origin::AllFields)?;
+                    self.plan
+                        .columns
+                        .push(self.column(Value::Null, slot, Shown::Spread));
                 }
                 return Ok(());
             }
@@ -212,12 +228,9 @@ impl Planner<'_> {
                 PipelineStep::Group(self.grouping(properties, reducers)?)
             }
             Clause::SortBy(ref order, most) => {
-                // A second sort keeps the order of the first among rows that it finds equal.
-                let is_first = !core::mem::replace(&mut self.is_sorted, true);
-                PipelineStep::Sort {
-                    order: self.order(order, is_first)?,
-                    most: self.sorted_rows(most, later),
-                }
+                let (order, most) = (self.order(order)?, self.sorted_rows(most, later));
+                self.plan.sort_slot = Some(order[0].slot);
+                PipelineStep::Sort { order, most }
             }
             Clause::Limit { offset, count } => PipelineStep::Limit { offset, count },
         };
@@ -234,9 +247,7 @@ impl Planner<'_> {
             .iter()
             .all(|it| keeps_rows(&it) || matches!(it, Clause::Filter(_)));
         match (most, later.iter().find(|it| !keeps_rows(it))) {
-            (_, Some(Clause::Limit { offset, count })) => offset
-                .saturating_add(*count)
-                .min(most.unwrap_or(usize::MAX)),
+            (_, Some(Clause::Limit { offset, count })) => offset.saturating_add(*count),
             (Some(most), _) => most,
             (None, _) if is_last && !self.context.sorts_all => SORTED_ROWS,
             (None, _) => usize::MAX,
@@ -261,30 +272,49 @@ impl Planner<'_> {
         Ok(*width - 1)
     }
 
+    fn is_exact(&self, slot: usize) -> bool {
+        match self.group_width {
+            Some(_) => self.exact_in_group.get(slot) == Some(&true),
+            None => matches!(
+                self.plan.origins[slot],
+                Origin::Indexed(_) | Origin::Field(_)
+            ),
+        }
+    }
+
+    fn column(&self, name: Value, slot: usize, shown: Shown) -> Column {
+        Column {
+            name,
+            slot,
+            shown,
+            is_exact: self.is_exact(slot),
+        }
+    }
+
     /// Gives a name a new slot.
     fn define(&mut self, name: &[u8], origin: Origin, shown: Shown) -> Result<usize, CommandError> {
         let (name, slot): (Rc<[u8]>, _) = (name.into(), self.new_slot(origin)?);
+        let column = self.column(Value::Text(Rc::clone(&name)), slot, shown);
         let columns = &mut self.plan.columns;
         let at = self.slots.get(&name).map_or(columns.len(), |it| it.column);
-        self.slots
-            .insert(Rc::clone(&name), PropertySlot { slot, column: at });
-        let name = Value::Text(name);
-        columns.splice(
-            at..columns.len().min(at + 1),
-            [Column { name, slot, shown }],
-        );
+        self.slots.insert(name, PropertySlot { slot, column: at });
+        columns.splice(at..columns.len().min(at + 1), [column]);
         Ok(slot)
     }
 
     fn load(&mut self, identifier: &[u8], name: &[u8]) -> Outcome {
-        let (definition, given) = (self.context.definition, self.given(identifier));
-        let shows_all = given.is_none()
-            && definition.key_type == KeyType::Json
-            && self.context.request.dialect >= 3;
-        let origin = given.unwrap_or_else(|| Origin::of_field(definition, identifier));
-        self.define(name, origin, Shown::UnlessNull)?;
-        if shows_all {
-            // Steps go on to use the first value.
+        if let Some(origin) = self.given(identifier) {
+            return self.define(name, origin, Shown::UnlessMissing).map(drop);
+        }
+        let origin = Origin::of_loaded(self.context.definition, identifier);
+        self.define(name, origin, Shown::UnlessMissing)?;
+        self.show_all_matches(identifier, name)
+    }
+
+    /// From dialect 3 on, a property of JSON is shown as an array. Steps go on to use the first value.
+    fn show_all_matches(&mut self, identifier: &[u8], name: &[u8]) -> Outcome {
+        let definition = self.context.definition;
+        if definition.key_type == KeyType::Json && self.context.request.dialect >= 3 {
             let slot = self.new_slot(Origin::Matches(definition.locator(identifier)))?;
             self.plan.columns[self.slots[name].column].slot = slot;
         }
@@ -320,11 +350,17 @@ impl Planner<'_> {
             {
                 self.new_slot(Origin::of_field(definition, name))
             }
-            None if definition.field(name).is_some() => self.define(
-                name,
-                Origin::of_unloaded(definition, name),
-                Shown::UnlessNull,
-            ),
+            None if let Some(field) = definition.field(name) => {
+                let slot = self.define(
+                    name,
+                    Origin::of_unloaded(definition, name),
+                    Shown::UnlessMissing,
+                )?;
+                if !field.is_sortable {
+                    self.show_all_matches(name, name)?;
+                }
+                Ok(slot)
+            }
             None => Err(quoting("Property `", name, "` not loaded nor in schema")),
         }
     }
@@ -352,12 +388,8 @@ impl Planner<'_> {
         Ok(Formula(expression, slots?))
     }
 
-    /// With `breaks_ties`, hits that are otherwise equal are in the order of their keys, which is the same on every node.
-    fn order(
-        &mut self,
-        properties: &[Sorted<'_>],
-        breaks_ties: bool,
-    ) -> Result<Vec<SortBy>, CommandError> {
+    /// Hits that are otherwise equal are in the order of their keys, which is the same on every node.
+    fn order(&mut self, properties: &[Sorted<'_>]) -> Result<Vec<SortBy>, CommandError> {
         let mut order = Vec::new();
         for &(name, descending) in properties {
             order.push(SortBy {
@@ -365,7 +397,7 @@ impl Planner<'_> {
                 descending,
             });
         }
-        if breaks_ties && !order.is_empty() && self.group_width.is_none() {
+        if !order.is_empty() && self.group_width.is_none() {
             for origin in [Origin::KeyLength, Origin::Key] {
                 order.push(SortBy {
                     slot: self.new_slot(origin)?,
@@ -385,13 +417,35 @@ impl Planner<'_> {
             .iter()
             .map(|name| self.slot(property(name)))
             .collect();
-        let grouping = Grouping {
+        let mut grouping = Grouping {
             slots: slots?,
             reducers: reducers
                 .iter()
                 .map(|it| self.reducer(it))
                 .collect::<Result<_, _>>()?,
         };
+        let of_properties = grouping.slots.iter().map(|slot| self.is_exact(*slot));
+        let of_reducers = (grouping.reducers.iter())
+            .map(|it| it.passed_slots().iter().any(|slot| self.is_exact(*slot)));
+        self.exact_in_group = of_properties.chain(of_reducers).collect();
+        // Where a property is shown as all its matches, a further reducer keeps those.
+        let mut with_matches = Vec::new();
+        for (at, name) in properties.iter().enumerate() {
+            if let Some(own) = self.slots.get(property(name))
+                && let slot = self.plan.columns[own.column].slot
+                && slot != own.slot
+            {
+                let order = [SortBy {
+                    slot,
+                    descending: false,
+                }];
+                grouping
+                    .reducers
+                    .push(Reducer::FirstValue(slot, order.into()));
+                with_matches.push(at);
+            }
+        }
+        self.plan.sort_slot = None;
         (self.slots, self.plan.columns, self.group_width) = (BTreeMap::new(), Vec::new(), Some(0));
         let names = properties.iter().map(|name| property(name).to_vec());
         for name in names.chain(reducers.iter().map(reducer_name)) {
@@ -399,6 +453,9 @@ impl Planner<'_> {
                 return Err(quoting("Property `", &name, "` specified more than once"));
             }
             self.define(&name, Origin::Computed, Shown::Always)?;
+        }
+        for at in with_matches {
+            self.plan.columns[at].slot = self.new_slot(Origin::Computed)?;
         }
         Ok(grouping)
     }
@@ -442,7 +499,7 @@ impl Planner<'_> {
                 } else {
                     &[]
                 };
-                Reducer::FirstValue(slot, self.order(&clauses::order(by)?, true)?)
+                Reducer::FirstValue(slot, self.order(&clauses::order(by)?)?)
             }
             "COLLECT" => Reducer::Collect(self.collect(words)?),
             _ => return Err(unknown()),
@@ -477,20 +534,22 @@ impl Planner<'_> {
                 self.count_property()?;
                 continue;
             }
+            clauses::check_prefix(name, "FIELDS")?;
             let (slot, name) = (self.slot(property(name))?, Value::text(property(name)));
-            collect.columns.push(Column {
-                name,
-                slot,
-                shown: Shown::UnlessNull,
-            });
+            collect
+                .columns
+                .push(self.column(name, slot, Shown::UnlessMissing));
         }
+        let mut limit = None;
         loop {
             if words.take("DISTINCT") {
                 collect.is_distinct = true;
             } else if words.take("SORTBY") {
-                collect.order = self.order(&clauses::order(words.list("SORTBY")?)?, true)?;
+                collect.order = self.order(&clauses::prefixed_order(words)?)?;
+                collect.count = limit.unwrap_or(SORTED_ROWS);
             } else if words.take("LIMIT") {
                 (collect.offset, collect.count) = (words.count("LIMIT")?, words.count("LIMIT")?);
+                limit = Some(collect.count);
             } else {
                 return Ok(collect);
             }

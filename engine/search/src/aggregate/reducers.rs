@@ -83,6 +83,19 @@ impl Reducer {
         }
     }
 
+    /// The slots whose values it passes on unchanged.
+    pub(crate) fn passed_slots(&self) -> Vec<usize> {
+        match self {
+            Reducer::Statistic(Statistic::Min | Statistic::Max, slot)
+            | Reducer::ToList(slot)
+            | Reducer::Quantile(slot, _)
+            | Reducer::FirstValue(slot, _)
+            | Reducer::RandomSample(slot, _) => [*slot].into(),
+            Reducer::Collect(it) => it.columns.iter().map(|it| it.slot).collect(),
+            Reducer::Count | Reducer::Statistic(..) | Reducer::CountDistinct(_) => Vec::new(),
+        }
+    }
+
     /// Adds a row to a state.
     pub(crate) async fn add(
         &self,
@@ -240,7 +253,7 @@ impl State {
         Ok(())
     }
 
-    /// Writes its inputs, each as a list of a key's values and a value; then null.
+    /// Writes its inputs, each as a list of a key's values and a value; then a missing value.
     pub(crate) async fn write(self, part: &mut PartWriter, pace: &mut Pace) {
         let input =
             |key: SortKey, value| Vec::from_iter(key.into_iter().map(|it| it.value).chain([value]));
@@ -267,7 +280,7 @@ impl State {
                 }
             }
         }
-        part.value(&Value::Null);
+        part.value(&Value::Missing);
     }
 }
 
@@ -349,6 +362,7 @@ impl Moments {
 
     fn statistic(self, which: Statistic) -> f64 {
         match which {
+            Statistic::Sum if self.count == 0.0 => f64::NAN,
             Statistic::Sum => self.sum,
             Statistic::Min => self.min,
             Statistic::Max => self.max,

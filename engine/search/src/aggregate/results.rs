@@ -8,11 +8,13 @@ use reprise_keyspace::data::pace::Pace;
 
 use super::held::{Row, free, memory_of, spend};
 use super::plan::{Column, shown_values};
-use crate::expression::{Value, number_text};
+use crate::expression::{Value, exact_number_text, number_text};
 
 #[derive(Default)]
 pub(crate) struct Results {
     pub columns: Vec<Column>,
+    /// With WITHSORTKEYS: the slot by which the rows are sorted, if any.
+    pub sort_key: Option<Option<usize>>,
     /// The rows that have not been replied yet.
     pub rows: VecDeque<Row>,
     /// How many there would be without limits.
@@ -25,10 +27,12 @@ impl Results {
     /// Replies up to `most` rows as FT.AGGREGATE does.
     pub(crate) async fn reply(&mut self, most: usize, out: &mut Output, pace: &mut Pace) {
         let count = most.min(self.rows.len());
+        let values = 1 + usize::from(self.sort_key.is_some());
         if !out.resp3 {
-            out.array(1 + count);
+            out.array(1 + count * values);
             out.int(self.total as i64);
             for _ in 0..count {
+                self.reply_sort_key(out);
                 self.reply_row(out, pace).await;
             }
             return;
@@ -41,7 +45,8 @@ impl Results {
         out.simple("results");
         out.array(count);
         for _ in 0..count {
-            out.map(2);
+            out.map(1 + values);
+            self.reply_sort_key(out);
             out.simple("extra_attributes");
             self.reply_row(out, pace).await;
             out.simple("values");
@@ -53,6 +58,21 @@ impl Results {
         out.array(0);
     }
 
+    /// Replies that of the next row, if it is asked for.
+    fn reply_sort_key(&self, out: &mut Output) {
+        let Some(slot) = self.sort_key else { return };
+        if out.resp3 {
+            out.simple("sortkey");
+        }
+        match slot.map(|slot| &self.rows[0][slot]) {
+            Some(Value::Number(number)) => {
+                out.bulk(&[b"#", &exact_number_text(*number)[..]].concat())
+            }
+            Some(Value::Text(text)) => out.bulk(&[b"$", &text[..]].concat()),
+            _ => out.null(),
+        }
+    }
+
     /// Replies the next row as a map.
     pub(crate) async fn reply_row(&mut self, out: &mut Output, pace: &mut Pace) {
         let row = self.pop().unwrap_or_default();
@@ -62,15 +82,20 @@ impl Results {
             pace.spend(1 + self.columns.len() / 4).await;
         }
         out.map(count);
-        for (name, value) in shown_values(&self.columns, &row) {
+        let pairs = (self.columns.iter()).flat_map(|it| {
+            it.shown_values(&self.columns, &row)
+                .map(move |pair| (pair, it.is_exact))
+        });
+        for ((name, value), is_exact) in pairs {
             for value in [name].into_iter().chain(value.walk()) {
                 let start = out.position();
                 match value {
+                    Value::Number(number) if is_exact => out.bulk(&exact_number_text(*number)),
                     Value::Number(number) => out.bulk(&number_text(*number)),
                     Value::Text(text) => out.bulk(text),
                     Value::List(list) if list.is_map => out.map(list.items.len() / 2),
                     Value::List(list) => out.array(list.items.len()),
-                    Value::Null => out.null(),
+                    Value::Null | Value::Missing => out.null(),
                 }
                 spend(pace, 4, (out.position() - start) as usize).await;
             }

@@ -50,6 +50,14 @@ impl Origin {
         }
     }
 
+    /// The origin of a field in a LOAD. The path of a number in JSON may lead to an array, which only the key has.
+    pub(crate) fn of_loaded(definition: &Definition, name: &[u8]) -> Origin {
+        match definition.key_type {
+            KeyType::Hash => Origin::of_field(definition, name),
+            KeyType::Json => Origin::Field(definition.locator(name)),
+        }
+    }
+
     /// The origin of a field's first value.
     pub(crate) fn of_field(definition: &Definition, name: &[u8]) -> Origin {
         let is_number = |at: &usize| {
@@ -81,7 +89,7 @@ pub(crate) fn set_measures(
 ) {
     for (origin, value) in origins.iter().zip(row) {
         if let Origin::Measure(number) = origin {
-            *value = measure(*number).into();
+            *value = Value::or_missing(measure(*number));
         }
     }
 }
@@ -154,7 +162,7 @@ impl<'a, D: Iterator<Item = DocumentId>> Rows<'a, D> {
             let value = match (origin, source) {
                 (Origin::Field(locator), Some(source)) => field(source, locator, pace).await?,
                 (Origin::Matches(locator), Some(source)) => {
-                    text(source.load(locator, self.dialect, pace).await?)
+                    Value::or_missing(source.load(locator, self.dialect, pace).await?)
                 }
                 (Origin::AllFields, Some(source)) => {
                     let mut items = Vec::new();
@@ -205,10 +213,10 @@ impl<'a, D: Iterator<Item = DocumentId>> Rows<'a, D> {
                 match index.sort_value(document, *field, self.view.due_before) {
                     SortValue::Number(number) => number.into(),
                     SortValue::Text(text) => Value::text(text),
-                    SortValue::Missing => Value::Null,
+                    SortValue::Missing => Value::Missing,
                 }
             }
-            _ => Value::Null,
+            _ => Value::Missing,
         }
     }
 
@@ -243,10 +251,6 @@ impl<'a, D: Iterator<Item = DocumentId>> Rows<'a, D> {
     }
 }
 
-fn text(text: Option<Vec<u8>>) -> Value {
-    text.map(|text| Value::text(&text)).into()
-}
-
 /// The first value, which is a text unless JSON has a number there.
 async fn field(
     source: Source<'_>,
@@ -263,5 +267,8 @@ async fn field(
     {
         return Ok(number.into());
     }
-    Ok(text(loaded))
+    Ok(match loaded {
+        None if source.has_null(locator) => Value::Null,
+        loaded => Value::or_missing(loaded),
+    })
 }

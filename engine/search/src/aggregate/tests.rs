@@ -30,9 +30,9 @@ fn row_of(plan: &Plan, key: usize, (tag, number): &Document) -> Row {
     let value = |origin: &Origin| match origin {
         Origin::Key => Value::text(key.to_string().as_bytes()),
         Origin::KeyLength => (key.to_string().len() as f64).into(),
-        Origin::Indexed(_) => number.map(f64::from).into(),
-        Origin::Field(_) => tag.as_ref().map(|tag| Value::text(tag.as_bytes())).into(),
-        _ => Value::Null,
+        Origin::Indexed(_) => Value::or_missing(number.map(f64::from)),
+        Origin::Field(_) => Value::or_missing(tag.clone().map(String::into_bytes)),
+        _ => Value::Missing,
     };
     plan.origins.iter().map(value).collect()
 }
@@ -45,7 +45,7 @@ fn text(value: &Value) -> String {
         ),
         Value::Number(number) => rounded(*number),
         Value::Text(text) => String::from_utf8_lossy(text).into(),
-        Value::Null => "nil".into(),
+        Value::Null | Value::Missing => "nil".into(),
     }
 }
 
@@ -137,7 +137,7 @@ proptest! {
             let squares: f64 = numbers.iter().map(|it| libm::pow(f64::from(*it) - sum / len, 2.0)).sum();
             let quantile = (1..).zip(&numbers).find(|(count, _)| f64::from(*count) >= share * len);
             let statistics = [
-                sum,
+                if len == 0.0 { f64::NAN } else { sum },
                 numbers.first().map_or(f64::INFINITY, |it| f64::from(*it)),
                 numbers.last().map_or(f64::NEG_INFINITY, |it| f64::from(*it)),
                 sum / len,
@@ -174,14 +174,14 @@ proptest! {
     fn rows_are_filtered_sorted_and_paged(
         documents in documents(),
         shards in 0usize..4,
-        (least, offset, count, most) in (-25..25, 0usize..20, 0usize..40, 1usize..60),
+        (least, offset, count, most) in (-25..25, 0usize..20, 1usize..40, 1usize..60),
     ) {
         let steps = format!(
             "LOAD 2 @__key @n APPLY @n*2 AS n FILTER @n>={least} SORTBY 3 @t @n DESC MAX {most} LIMIT {offset} {count}"
         );
         let doubled = documents.iter().enumerate().filter_map(|(key, (tag, n))| Some((or_nil(tag.as_ref()), Reverse((*n)? * 2), key)));
         let kept = BTreeSet::from_iter(doubled.filter(|it| it.1.0 >= least));
-        let page = kept.iter().take(most).skip(offset).take(count);
+        let page = kept.iter().skip(offset).take(count);
         let expected = page.map(|(tag, n, key)| format!("{key} {} {tag}", n.0).replace(" nil", ""));
         prop_assert_eq!(run(&steps, &documents, shards), Ok((kept.len(), expected.collect())));
     }
@@ -273,7 +273,7 @@ fn values_that_double_at_each_step_are_refused() {
         )
         .contains("1 GB")
     );
-    assert!(refusal(" LIMIT 0 1", 256).contains("256 steps"));
+    assert!(refusal(" FILTER 1", 256).contains("256 steps"));
     let lists = String::from_iter((0..21).map(|n| format!(" APPLY split(@t) AS {n}")));
     let names = String::from_iter((0..21).map(|n| format!(" @{n}")));
     assert!(refusal(&format!("{lists} GROUPBY 21{names}"), 1).contains("1048576 groups"));

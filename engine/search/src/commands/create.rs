@@ -6,7 +6,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use reprise_base::acl::READ;
-use reprise_keyspace::data::context::Data;
+use reprise_keyspace::data::context::{Data, Overdue};
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long::Work;
 use reprise_keyspace::data::options::is;
@@ -61,6 +61,13 @@ fn begin_scan(d: &mut Data<'_>, name: &[u8]) -> Outcome {
 /// `FT.CREATE index [option …] SCHEMA field …`. <https://redis.io/commands/ft.create/>
 pub(crate) fn create(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let definition = Definition::parse(&args[1..])?;
+    if let Some(filter) = definition
+        .filter
+        .as_ref()
+        .filter(|_| d.overdue != Overdue::Keep)
+    {
+        filter.check()?;
+    }
     let scans = !definition.skips_initial_scan;
     catalog::change(d, args, |catalog| catalog.create(definition, scans))?;
     begin_scan(d, args[1])

@@ -127,7 +127,13 @@ pub(crate) fn merge(
             shards.1.raw(profile.0);
         }
         Ok(match profiled.is_search {
-            true => search::merge(profiled.words, results, out.blank(), pace),
+            true => search::merge(
+                profiled.words,
+                d.config.search_max_search_results,
+                results,
+                out.blank(),
+                pace,
+            ),
             false => aggregate::merge(
                 d,
                 &[&args[..2], profiled.words].concat(),

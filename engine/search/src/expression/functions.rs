@@ -10,8 +10,11 @@ use reprise_keyspace::data::pace::BYTES_PER_UNIT;
 use reprise_value::geohash::{self, Position};
 use reprise_value::number::parse_f64;
 
+use Type::{Any, Number, Text};
+
 use super::{Handled, Value, time};
 use crate::text::lower_case;
+use crate::words::quoting;
 
 /// `matched_terms()` gives at most this many terms.
 pub(crate) const MATCHED_TERMS_MAX: usize = 100;
@@ -20,7 +23,16 @@ pub(crate) const MATCHED_TERMS_MAX: usize = 100;
 pub(crate) struct Function {
     pub name: &'static str,
     arguments: RangeInclusive<usize>,
+    /// What its first arguments have to be.
+    types: &'static [Type],
     body: Body,
+}
+
+#[derive(Debug)]
+enum Type {
+    Any,
+    Number,
+    Text,
 }
 
 /// A result of `None` stands for null.
@@ -41,6 +53,7 @@ const fn function(name: &'static str, arguments: RangeInclusive<usize>, body: Bo
     Function {
         name,
         arguments,
+        types: &[],
         body,
     }
 }
@@ -49,7 +62,7 @@ static FUNCTIONS: [Function; 32] = [
     function("abs", 1..=1, Body::Number(libm::fabs)),
     function("case", 3..=3, Body::Choice(case)),
     function("ceil", 1..=1, Body::Number(libm::ceil)),
-    function("contains", 2..=2, Body::Counting(contains)),
+    function("contains", 2..=2, Body::Counting(contains)).taking(&[Text, Text]),
     function("day", 1..=1, Body::Time(time::start_of::<86_400>)),
     function("dayofmonth", 1..=1, Body::Time(time::day_of_month)),
     function("dayofweek", 1..=1, Body::Time(time::day_of_week)),
@@ -57,7 +70,7 @@ static FUNCTIONS: [Function; 32] = [
     function("exists", 1..=1, Body::Choice(exists)),
     function("exp", 1..=1, Body::Number(libm::exp)),
     function("floor", 1..=1, Body::Number(libm::floor)),
-    function("format", 1..=usize::MAX, Body::Counting(format)),
+    function("format", 1..=usize::MAX, Body::Counting(format)).taking(&[Text]),
     function("geodistance", 2..=4, Body::Linear(geodistance)),
     function("hour", 1..=1, Body::Time(time::start_of::<3600>)),
     function("log", 1..=1, Body::Number(libm::log)),
@@ -67,20 +80,39 @@ static FUNCTIONS: [Function; 32] = [
     function("minute", 1..=1, Body::Time(time::start_of::<60>)),
     function("month", 1..=1, Body::Time(time::start_of_month)),
     function("monthofyear", 1..=1, Body::Time(time::month_of_year)),
-    function("parsetime", 1..=2, Body::Linear(time::parse)),
-    function("split", 1..=3, Body::Counting(split)),
+    function("parsetime", 1..=2, Body::Linear(time::parse)).taking(&[Text, Text]),
+    function("split", 1..=3, Body::Counting(split)).taking(&[Text, Text, Text]),
     function("sqrt", 1..=1, Body::Number(libm::sqrt)),
-    function("startswith", 2..=2, Body::Linear(starts_with)),
-    function("strlen", 1..=1, Body::Choice(strlen)),
-    function("substr", 3..=3, Body::Linear(substr)),
-    function("timefmt", 1..=2, Body::Linear(time::format)),
-    function("to_number", 1..=1, Body::Number(|number| number)),
+    function("startswith", 2..=2, Body::Linear(starts_with)).taking(&[Text, Text]),
+    function("strlen", 1..=1, Body::Choice(strlen)).taking(&[Text]),
+    function("substr", 3..=3, Body::Linear(substr)).taking(&[Text, Number, Number]),
+    function("timefmt", 1..=2, Body::Linear(time::format)).taking(&[Any, Text]),
+    function("to_number", 1..=1, Body::Counting(to_number)),
     function("to_str", 1..=1, Body::Linear(to_text)),
     function("upper", 1..=1, Body::Linear(upper)),
     function("year", 1..=1, Body::Time(time::year)),
 ];
 
 impl Function {
+    const fn taking(self, types: &'static [Type]) -> Function {
+        Function { types, ..self }
+    }
+
+    fn check_types(&self, args: &[Value]) -> Outcome {
+        for (at, argument) in self.types.iter().zip(args).enumerate() {
+            let expected = match argument {
+                (Any, _) | (Number, Value::Number(_)) | (Text, Value::Text(_)) => continue,
+                (Number, _) => "number",
+                (Text, _) => "string",
+            };
+            return Err(CommandError::text(format!(
+                "SEARCH_PARSE_ARGS Invalid type for argument {at} in function '{}'. Expected a {expected}",
+                self.name
+            )));
+        }
+        Ok(())
+    }
+
     pub(crate) fn named(name: &[u8]) -> Option<&'static Function> {
         (FUNCTIONS.iter()).find(|it| it.name.as_bytes().eq_ignore_ascii_case(name))
     }
@@ -103,12 +135,20 @@ impl Function {
         args: &[Value],
         handled: &mut Handled,
     ) -> Result<Value, CommandError> {
+        if self.name != "exists" && args.iter().any(Value::is_missing) {
+            return Ok(Value::Missing);
+        }
+        self.check_types(args)?;
         if let Body::Linear(_) | Body::Counting(_) = self.body {
             args.iter().try_for_each(|arg| handled.add(arg.memory()))?;
         }
         Ok(match self.body {
-            Body::Number(compute) => args[0].to_number().map(compute).into(),
-            Body::Time(compute) => args[0].to_number().and_then(compute).into(),
+            Body::Number(compute) => args[0].to_number().map_or(f64::NAN, compute).into(),
+            Body::Time(compute) => args[0]
+                .to_number()
+                .filter(|it| *it >= 0.0)
+                .and_then(compute)
+                .into(),
             Body::Choice(compute) => compute(args).into(),
             Body::Linear(compute) => {
                 let value = Value::from(compute(args));
@@ -120,8 +160,21 @@ impl Function {
     }
 }
 
+/// It gets only the value that was chosen: the other is not computed.
 fn case(args: &[Value]) -> Option<Value> {
-    Some(args[if args[0].truth() == Some(true) { 1 } else { 2 }].clone())
+    args.first().cloned()
+}
+
+fn to_number(args: &[Value], _: &mut Handled) -> Result<Option<Value>, CommandError> {
+    let text = || args[0].to_text().unwrap_or_default();
+    let refusal = || {
+        quoting(
+            "SEARCH_PARSE_ARGS to_number: cannot convert string '",
+            &text(),
+            "'",
+        )
+    };
+    Ok(Some(args[0].to_number().ok_or_else(refusal)?.into()))
 }
 
 fn exists(args: &[Value]) -> Option<Value> {
@@ -137,12 +190,17 @@ fn to_text(args: &[Value]) -> Option<Value> {
 }
 
 fn lower(args: &[Value]) -> Option<Value> {
-    Some(Value::text(&lower_case(&args[0].to_text()?)))
+    let Value::Text(text) = &args[0] else {
+        return None;
+    };
+    Some(Value::text(&lower_case(text)))
 }
 
 fn upper(args: &[Value]) -> Option<Value> {
-    let text = args[0].to_text()?;
-    Some(match str::from_utf8(&text) {
+    let Value::Text(text) = &args[0] else {
+        return None;
+    };
+    Some(match str::from_utf8(text) {
         Ok(text) => Value::text(text.to_uppercase().as_bytes()),
         Err(_) => Value::text(&text.to_ascii_uppercase()),
     })
@@ -238,7 +296,9 @@ fn split(args: &[Value], handled: &mut Handled) -> Result<Option<Value>, Command
 
 /// The last argument is the list of all.
 fn matched_terms(args: &[Value]) -> Option<Value> {
-    let (all, limit) = args.split_last().filter(|(all, _)| !all.is_null())?;
+    let (all, limit) = args
+        .split_last()
+        .filter(|(all, _)| all.truth() == Some(true))?;
     let limit = limit
         .first()
         .and_then(Value::to_number)
@@ -257,7 +317,8 @@ fn geodistance(args: &[Value]) -> Option<Value> {
         _ => 2,
     };
     let (from, to) = args.split_at(first_len);
-    let metres = geohash::distance(place(from)?, place(to)?);
+    let metres =
+        (place(from).zip(place(to))).map_or(f64::NAN, |(from, to)| geohash::distance(from, to));
     Some((libm::round(metres * 100.0) / 100.0).into())
 }
 

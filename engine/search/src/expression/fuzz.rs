@@ -10,7 +10,7 @@ pub(crate) fn evaluate(input: &[u8]) {
         return;
     };
     let values: alloc::vec::Vec<_> = lines.map(Value::text).collect();
-    let property = |at: usize| values.get(at).unwrap_or(&Value::Null);
+    let property = |at: usize| values.get(at).unwrap_or(&Value::Missing);
     if let Ok((value, _)) = expression.evaluate(property) {
         assert!(value.memory() <= input.len() + 64 + super::HANDLED_BYTES_MAX);
         assert_eq!(expression.evaluate(property).map(|it| it.0), Ok(value));

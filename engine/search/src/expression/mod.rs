@@ -1,7 +1,7 @@
 //! The expressions of APPLY and FILTER, and of an index's FILTER.
 //!
 //! An expression is a list of operations on a stack, so only its parser recurses. An operation on values that do not
-//! suit it gives null, and null is neither true nor false, as in SQL.
+//! suit it is an error. One on a missing value gives a missing value, which is neither true nor false, like null in SQL.
 
 mod functions;
 pub(crate) mod fuzz;
@@ -17,13 +17,13 @@ use core::cmp::Ordering;
 use core::ops::Deref;
 
 use reprise_keyspace::data::allowance::NO_MEMORY;
-use reprise_keyspace::data::error::CommandError;
+use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::BYTES_PER_UNIT;
 use smallvec::SmallVec;
 
 use functions::Function;
 pub(crate) use functions::MATCHED_TERMS_MAX;
-pub(crate) use value::{Value, number_text};
+pub(crate) use value::{Value, exact_number_text, number_text};
 
 /// The property that holds the name of a document's key.
 pub(crate) const KEY: &[u8] = b"__key";
@@ -45,6 +45,8 @@ pub(crate) type Parameters<'a> = &'a dyn Fn(&[u8]) -> Option<Value>;
 pub(crate) struct Expression {
     operations: Vec<Operation>,
     properties: Vec<Box<[u8]>>,
+    /// A condition on a missing value is false.
+    is_two_valued: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -57,6 +59,11 @@ enum Operation {
     Binary(Operator),
     /// A call, with the number of its arguments.
     Call(&'static Function, usize),
+    /// Skips to an operation if the left operand of `&&` or `||` has the truth that settles it.
+    Settle(bool, usize),
+    /// Takes the condition of `case`, and skips to an operation unless it is true.
+    SkipUnless(usize),
+    Skip(usize),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,9 +82,6 @@ enum Operator {
     Divide,
     Remainder,
     Power,
-    /// `==` and `!=` beside the word `NULL`.
-    Is,
-    IsNot,
 }
 
 /// Counts the bytes that one evaluation handles.
@@ -126,16 +130,48 @@ impl Expression {
             bytes: 0,
             allowed: memory / 2,
         };
-        for operation in &self.operations {
+        let settled = |truth: Value| match self.is_two_valued && truth.is_missing() {
+            true => false.into(),
+            false => truth,
+        };
+        let mut next = 0;
+        while let Some(operation) = self.operations.get(next) {
+            next += 1;
             let value = match operation {
                 Operation::Constant(value) => value.clone(),
                 Operation::Property(at) => property(*at).clone(),
-                Operation::Negate => stack.pop().expect(PARSED).to_number().map(|n| -n).into(),
-                Operation::Not => stack.pop().expect(PARSED).truth().map(|is| !is).into(),
+                Operation::Negate => {
+                    Operator::Multiply.apply(&stack.pop().expect(PARSED), &(-1.0).into())?
+                }
+                Operation::Not => {
+                    Value::or_missing(settled(stack.pop().expect(PARSED)).truth().map(|is| !is))
+                }
                 Operation::Binary(operator) => {
                     let (right, left) = (stack.pop().expect(PARSED), stack.pop().expect(PARSED));
                     handled.add(left.memory().min(right.memory()))?;
-                    operator.apply(&left, &right)
+                    let value = operator.apply(&left, &right)?;
+                    if operator.is_comparison() {
+                        settled(value)
+                    } else {
+                        value
+                    }
+                }
+                Operation::Settle(truth, end) => match stack.pop().expect(PARSED) {
+                    left if left.truth() != Some(*truth) => settled(left),
+                    _ => {
+                        next = *end;
+                        (*truth).into()
+                    }
+                },
+                Operation::SkipUnless(other) => {
+                    if stack.pop().expect(PARSED).truth() != Some(true) {
+                        next = *other;
+                    }
+                    continue;
+                }
+                Operation::Skip(end) => {
+                    next = *end;
+                    continue;
                 }
                 Operation::Call(function, count) => {
                     let first = stack.len() - count;
@@ -152,22 +188,38 @@ impl Expression {
 }
 
 impl Operator {
-    fn apply(self, left: &Value, right: &Value) -> Value {
-        let order = |holds: fn(Ordering) -> bool| compare(left, right).map(holds).into();
+    fn is_comparison(self) -> bool {
+        use Operator::{Equal, Greater, GreaterOrEqual, Less, LessOrEqual, Unequal};
+        matches!(
+            self,
+            Equal | Unequal | Less | LessOrEqual | Greater | GreaterOrEqual
+        )
+    }
+
+    fn apply(self, left: &Value, right: &Value) -> Result<Value, CommandError> {
+        const NO_NUMBER: CommandError =
+            CommandError::fixed("SEARCH_NUMERIC_VALUE_INVALID Invalid numeric value");
+        let is_equal = || compare(left, right) == Ok(Some(Ordering::Equal));
+        let order =
+            |holds: fn(Ordering) -> bool| Ok(compare(left, right)?.is_some_and(holds).into());
         let arithmetic = |compute: fn(f64, f64) -> f64| {
-            let numbers = left.to_number().zip(right.to_number());
-            numbers.map(|(a, b)| compute(a, b)).into()
+            let (a, b) = left.to_number().zip(right.to_number()).ok_or(NO_NUMBER)?;
+            Ok(compute(a, b).into())
         };
         // One operand with the decisive truth settles it.
         let logic = |decisive: bool| match (left.truth(), right.truth()) {
-            (a, b) if a == Some(decisive) || b == Some(decisive) => decisive.into(),
-            (a, b) => a.and(b).into(),
+            (a, b) if a == Some(decisive) || b == Some(decisive) => Ok(decisive.into()),
+            (a, b) => Ok(Value::or_missing(a.and(b))),
         };
+        let has_null = matches!(left, Value::Null) || matches!(right, Value::Null);
+        let has_missing = left.is_missing() || right.is_missing();
         match self {
             Operator::Or => logic(true),
             Operator::And => logic(false),
-            Operator::Equal => order(Ordering::is_eq),
-            Operator::Unequal => order(Ordering::is_ne),
+            Operator::Equal if has_null || !has_missing => Ok(is_equal().into()),
+            Operator::Unequal if has_null || !has_missing => Ok((!is_equal()).into()),
+            Operator::Equal | Operator::Unequal => Ok(Value::Missing),
+            _ if has_missing => Ok(Value::Missing),
             Operator::Less => order(Ordering::is_lt),
             Operator::LessOrEqual => order(Ordering::is_le),
             Operator::Greater => order(Ordering::is_gt),
@@ -178,22 +230,20 @@ impl Operator {
             Operator::Divide => arithmetic(|a, b| a / b),
             Operator::Remainder => arithmetic(libm::fmod),
             Operator::Power => arithmetic(libm::pow),
-            Operator::Is => (left == right).into(),
-            Operator::IsNot => (left != right).into(),
         }
     }
 }
 
-/// A number and a text are compared as numbers if the text is one, and otherwise as texts.
-fn compare(left: &Value, right: &Value) -> Option<Ordering> {
+/// Null is below all else. A text beside a number has to be one.
+fn compare(left: &Value, right: &Value) -> Result<Option<Ordering>, CommandError> {
     match (left, right) {
-        (Value::Null, _) | (_, Value::Null) => None,
-        (Value::List(_), _) | (_, Value::List(_)) | (Value::Text(_), Value::Text(_)) => {
-            Some(left.cmp(right))
+        _ if left.is_null() || right.is_null() => Ok(Some(right.is_null().cmp(&left.is_null()))),
+        (Value::List(_), Value::List(_)) | (Value::Text(_), Value::Text(_)) => {
+            Ok(Some(left.cmp(right)))
         }
         _ => match left.to_number().zip(right.to_number()) {
-            Some((a, b)) => a.partial_cmp(&b),
-            None => Some(left.to_text().cmp(&right.to_text())),
+            Some((a, b)) => Ok(a.partial_cmp(&b)),
+            None => Err(CommandError::fixed("Error converting string")),
         },
     }
 }
@@ -203,6 +253,8 @@ fn compare(left: &Value, right: &Value) -> Option<Ordering> {
 pub(crate) struct KeyFilter {
     text: Box<[u8]>,
     expression: Expression,
+    /// See [`KeyFilter::check`].
+    mistake: Outcome,
 }
 
 /// A filter dereferences to its text.
@@ -216,18 +268,25 @@ impl Deref for KeyFilter {
 
 impl KeyFilter {
     pub(crate) fn parse(text: &[u8]) -> Result<KeyFilter, CommandError> {
-        let expression = Expression::parse(text, &|_| None)?;
+        let (mut expression, mistake) = Expression::parse_leniently(text, &|_| None)?;
+        expression.is_two_valued = true;
         Ok(KeyFilter {
             text: text.into(),
             expression,
+            mistake,
         })
     }
 
+    /// Refuses chained comparisons, which only the files of earlier releases may have.
+    pub(crate) fn check(&self) -> Outcome {
+        self.mistake.clone()
+    }
+
     /// Whether the filter is true for a key, whose fields `field` finds by name.
-    pub(crate) fn accepts(&self, key: &[u8], field: &dyn Fn(&[u8]) -> Option<Vec<u8>>) -> bool {
+    pub(crate) fn accepts(&self, key: &[u8], field: &dyn Fn(&[u8]) -> Value) -> bool {
         let values = Vec::from_iter(self.expression.properties.iter().map(|name| match &**name {
             KEY => Value::text(key),
-            name => field(name).map(|text| Value::text(&text)).into(),
+            name => field(name),
         }));
         let outcome = self.expression.evaluate(|at| &values[at]);
         outcome.is_ok_and(|(value, _)| value.truth() == Some(true))

@@ -1,7 +1,7 @@
 //! The grammar of expressions. From the weakest operators to the strongest:
 //!
 //! ```text
-//! ||     &&     == !=     < <= > >=     + -     * / %     ^ (from the right)     ! - + (before an operand)
+//! ||     &&     !     == != < <= > >= (not chained)     + -     * / %     ^ (from the right)     - + (before an operand)
 //! operand   number | 'text' | "text" | @property | $parameter | NULL | function(expression, …) | (expression)
 //! ```
 
@@ -29,12 +29,12 @@ const TOO_DEEP: CommandError =
 const OPERATORS: [(&str, Operator, u8); 14] = [
     ("||", Operator::Or, 1),
     ("&&", Operator::And, 2),
-    ("==", Operator::Equal, 3),
-    ("!=", Operator::Unequal, 3),
-    ("<=", Operator::LessOrEqual, 4),
-    ("<", Operator::Less, 4),
-    (">=", Operator::GreaterOrEqual, 4),
-    (">", Operator::Greater, 4),
+    ("==", Operator::Equal, COMPARISON),
+    ("!=", Operator::Unequal, COMPARISON),
+    ("<=", Operator::LessOrEqual, COMPARISON),
+    ("<", Operator::Less, COMPARISON),
+    (">=", Operator::GreaterOrEqual, COMPARISON),
+    (">", Operator::Greater, COMPARISON),
     ("+", Operator::Add, 5),
     ("-", Operator::Subtract, 5),
     ("*", Operator::Multiply, 6),
@@ -42,6 +42,8 @@ const OPERATORS: [(&str, Operator, u8); 14] = [
     ("%", Operator::Remainder, 6),
     ("^", Operator::Power, 7),
 ];
+
+const COMPARISON: u8 = 4;
 
 /// Stronger than any of those.
 const OPERAND: u8 = 8;
@@ -51,6 +53,15 @@ impl Expression {
         text: &[u8],
         parameters: Parameters<'_>,
     ) -> Result<Expression, CommandError> {
+        let (expression, mistake) = Expression::parse_leniently(text, parameters)?;
+        mistake.map(|()| expression)
+    }
+
+    /// Reads chained comparisons from the left, and returns their error beside the expression.
+    pub(super) fn parse_leniently(
+        text: &[u8],
+        parameters: Parameters<'_>,
+    ) -> Result<(Expression, Outcome), CommandError> {
         if text.len() > TEXT_BYTES_MAX {
             return Err(TOO_LONG);
         }
@@ -60,10 +71,11 @@ impl Expression {
             parameters,
             expression: Expression::default(),
             known: BTreeMap::new(),
+            mistake: Ok(()),
         };
         parser.expression(0, 0)?;
         match parser.rest {
-            [] => Ok(parser.expression),
+            [] => Ok((parser.expression, parser.mistake)),
             _ => Err(parser.syntax_error()),
         }
     }
@@ -77,6 +89,7 @@ struct Parser<'a> {
     expression: Expression,
     /// The indexes of the properties.
     known: BTreeMap<Vec<u8>, usize>,
+    mistake: Outcome,
 }
 
 impl<'a> Parser<'a> {
@@ -86,22 +99,24 @@ impl<'a> Parser<'a> {
             return Err(TOO_DEEP);
         }
         self.operand(depth + 1)?;
+        let mut has_compared = false;
         while let Some(&(sign, operator, own)) = (OPERATORS.iter())
             .find(|(sign, ..)| self.rest.starts_with(sign.as_bytes()))
             .filter(|(.., own)| *own >= strength)
         {
+            if own == COMPARISON && core::mem::replace(&mut has_compared, true) {
+                self.mistake = Err(self.syntax_error());
+            }
             self.advance(sign.len());
-            let left_is_null = self.ends_with_null();
+            let skip = (own < COMPARISON).then(|| self.leave_room());
             match operator {
                 Operator::Power => self.expression(own, depth + 1)?,
                 _ => self.expression(own + 1, depth + 1)?,
             }
-            let operator = match (operator, left_is_null || self.ends_with_null()) {
-                (Operator::Equal, true) => Operator::Is,
-                (Operator::Unequal, true) => Operator::IsNot,
-                _ => operator,
-            };
             self.push(Operation::Binary(operator));
+            if let Some(at) = skip {
+                self.skip_here(at, |end| Operation::Settle(operator == Operator::Or, end));
+            }
         }
         Ok(())
     }
@@ -115,7 +130,7 @@ impl<'a> Parser<'a> {
             }
             [sign @ (b'!' | b'-' | b'+'), ..] => {
                 self.advance(1);
-                self.expression(OPERAND, depth)?;
+                self.expression(if sign == b'!' { COMPARISON } else { OPERAND }, depth)?;
                 match sign {
                     b'!' => self.push(Operation::Not),
                     b'-' => self.push(Operation::Negate),
@@ -210,15 +225,21 @@ impl<'a> Parser<'a> {
     fn call(&mut self, name: &[u8], depth: usize) -> Outcome {
         let unknown = || quoting("Unknown function name '", name, "'");
         let function = Function::named(name).ok_or_else(unknown)?;
-        let mut count = 0;
+        let (mut count, mut skips) = (0, Vec::new());
         while !self.take(b')') {
             if count > 0 {
                 self.expect(b',')?;
+                skips.extend((function.name == "case").then(|| self.leave_room()));
             }
             self.expression(0, depth)?;
             count += 1;
         }
         function.check_count(count)?;
+        if let [condition, first] = skips[..] {
+            self.expression.operations[condition] = Operation::SkipUnless(first + 1);
+            self.skip_here(first, Operation::Skip);
+            count = 1;
+        }
         if function.name == "matched_terms" {
             self.property(MATCHED_TERMS.into());
             count += 1;
@@ -231,9 +252,15 @@ impl<'a> Parser<'a> {
         self.expression.operations.push(operation);
     }
 
-    fn ends_with_null(&self) -> bool {
-        let last = self.expression.operations.last();
-        matches!(last, Some(Operation::Constant(Value::Null)))
+    /// Returns the place for an operation that skips what follows.
+    fn leave_room(&mut self) -> usize {
+        self.push(Operation::Skip(0));
+        self.expression.operations.len() - 1
+    }
+
+    fn skip_here(&mut self, from: usize, skip: impl FnOnce(usize) -> Operation) {
+        let operations = &mut self.expression.operations;
+        operations[from] = skip(operations.len());
     }
 
     fn advance(&mut self, len: usize) -> &'a [u8] {

@@ -12,7 +12,7 @@ fn shown(text: &str) -> String {
             b"n" | b"a-b" => Value::Number(7.0),
             b"s" => Value::text(b"Ab,cd"),
             b"long" => Value::text(&b"a".repeat(1 << 20)),
-            _ => Value::Null,
+            _ => Value::Missing,
         }));
         expression.evaluate(|at| &values[at])
     });
@@ -32,7 +32,7 @@ fn check(cases: &[(&str, &str)]) {
 }
 
 #[test]
-fn operators_have_the_strengths_of_c() {
+fn operators_have_the_strengths_that_they_have_in_redis() {
     check(&[
         ("1 + 2 * 3 - 4 / 8", "6.5"),
         ("(1+2)*3", "9"),
@@ -42,9 +42,12 @@ fn operators_have_the_strengths_of_c() {
         ("@n-1", "6"),
         ("@n - -1e1", "17"),
         ("@a\\-b % 4 + $p", "6"),
-        ("1 < 2 == 1", "1"),
+        ("(1 < 2) == 1", "1"),
+        ("1 < 2 < 3", "Syntax error at offset 6 near '< 3'"),
+        ("! @s == 'red'", "1"),
+        ("!1 || 1", "1"),
         ("1 || 0 && 0", "1"),
-        ("!0 + 1", "2"),
+        ("!0 + 1", "0"),
         ("1/0", "inf"),
         ("-inf", "-inf"),
         ("0/0", "nan"),
@@ -58,13 +61,52 @@ fn texts_are_numbers_only_beside_numbers() {
         ("'10' > '9'", "0"),
         ("'10' + \"1\"", "11"),
         ("@s == 1", "0"),
-        ("@s * 2", "null"),
+        ("@s != 1", "1"),
+        ("@s < 1", "Error converting string"),
+        (
+            "0 + ''",
+            "SEARCH_NUMERIC_VALUE_INVALID Invalid numeric value",
+        ),
+        ("abs('')", "nan"),
+        ("upper(1)", "null"),
+        (
+            "strlen(1)",
+            "SEARCH_PARSE_ARGS Invalid type for argument 0 in function 'strlen'. Expected a string",
+        ),
+        (
+            "to_number(@s)",
+            "SEARCH_PARSE_ARGS to_number: cannot convert string 'Ab,cd'",
+        ),
         (r#"'it\'s \d' == "it's \d""#, "1"),
     ]);
 }
 
 #[test]
-fn null_is_neither_true_nor_false() {
+fn what_does_not_count_is_not_computed() {
+    check(&[
+        ("2 || @s * 2", "1"),
+        ("0 && @s * 2 || 3", "1"),
+        ("case(1, 2, @s * 2) + case(0, @s * 2, case(0, 1, 5))", "7"),
+        (
+            "case(1, 2)",
+            "Function 'case' expects 3 arguments, but got 2",
+        ),
+    ]);
+}
+
+#[test]
+fn null_is_false_and_below_all_else() {
+    check(&[
+        ("!NULL", "1"),
+        ("lower(1) != 'a'", "1"),
+        ("NULL < -inf", "1"),
+        ("NULL == 0", "0"),
+    ]);
+    assert!(shown("NULL + 1").contains("Invalid numeric value"));
+}
+
+#[test]
+fn a_missing_value_is_neither_true_nor_false() {
     check(&[
         ("@none == 1", "null"),
         ("!(@none == 1)", "null"),
@@ -95,7 +137,7 @@ fn functions_on_numbers_texts_and_places() {
         ("substr('hello', 1, 3)", "ell"),
         ("substr('hello', -2, -1)", "lo"),
         ("substr('hello', 1e300, -1e300)", ""),
-        ("format('%s is 100%% %s', @n, @none)", "7 is 100% (null)"),
+        ("format('%s is 100%% %s', @n, NULL)", "7 is 100% (null)"),
         ("format('%s')", "Not enough arguments for format"),
         ("split(' a, b ,,c')", "a|b|c"),
         ("split('-a-;b:c', ';:', '-')", "a|b|c"),
@@ -108,7 +150,7 @@ fn functions_on_numbers_texts_and_places() {
             "geodistance(13.361389, 38.115556, '15.087269, 37.502669')",
             "166274.26",
         ),
-        ("geodistance('1,2', '200,0')", "null"),
+        ("geodistance('1,2', '200,0')", "nan"),
     ]);
 }
 
@@ -132,7 +174,7 @@ fn functions_on_times() {
     }
     check(&[
         ("timefmt(0, '%c, %D')", "Thu Jan  1 00:00:00 1970, 01/01/70"),
-        ("day(-1)", "-86400"),
+        ("day(-1)", "null"),
         ("parsetime('2018-01-31T16:45:44Z')", "1517417144"),
         ("parsetime('2018-01', '%Y-%m')", "1514764800"),
         ("parsetime('1970-01-01 02:00 +0100', '%F %R %z')", "3600"),
@@ -189,7 +231,22 @@ fn length_depth_and_work_are_limited() {
 #[test]
 fn the_filter_of_an_index_sees_key_and_fields() {
     let filter = KeyFilter::parse(b"startswith(@__key, 'a') && @age > 16").unwrap();
-    let accepts = |key, age: Option<&str>| filter.accepts(key, &|_| age.map(Vec::from));
+    let accepts =
+        |key, age: Option<&str>| filter.accepts(key, &|_| Value::or_missing(age.map(Vec::from)));
     assert!(accepts(b"a1", Some("100")));
     assert!(!accepts(b"b1", Some("100")) && !accepts(b"a1", Some("9")) && !accepts(b"a1", None));
+    for (text, is_accepted) in [
+        ("!(@s == 'gone')", true),
+        ("@s != 'gone'", false),
+        ("!@s", true),
+        ("@s > 1 || 1", true),
+    ] {
+        let filter = KeyFilter::parse(text.as_bytes()).unwrap();
+        assert_eq!(
+            filter.accepts(b"k", &|_| Value::Missing),
+            is_accepted,
+            "{text}"
+        );
+    }
+    assert!(filter.check().is_ok() && KeyFilter::parse(b"1 < 2 < 3").unwrap().check().is_err());
 }

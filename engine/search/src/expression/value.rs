@@ -6,21 +6,22 @@ use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::slice;
 
-use reprise_value::number::{parse_f64, write_i64, write_significant};
+use reprise_value::number::{parse_f64, write_f64, write_i64, write_significant};
 use smallvec::SmallVec;
 
 /// What an allocation with a reference count takes besides its content.
 const ALLOCATION_BYTES: usize = 24;
 
-/// A value. Clones are cheap. In their order numbers come first, then texts, lists, and null.
+/// A value. Clones are cheap. In their order numbers come first, then texts, lists, and null, to which a missing one is equal.
 #[derive(Clone, Debug, Default)]
 pub(crate) enum Value {
     Number(f64),
     Text(Rc<[u8]>),
     List(Rc<List>),
-    /// A field that a document lacks, or the result of an operation on values that do not suit it.
-    #[default]
     Null,
+    /// A field that a document lacks, or the result of an operation on one.
+    #[default]
+    Missing,
 }
 
 /// Several values.
@@ -56,14 +57,24 @@ impl Value {
         }))
     }
 
+    /// Whether it is null or missing.
     pub(crate) fn is_null(&self) -> bool {
-        matches!(self, Value::Null)
+        matches!(self, Value::Null | Value::Missing)
+    }
+
+    pub(crate) fn is_missing(&self) -> bool {
+        matches!(self, Value::Missing)
+    }
+
+    /// The value of something that a document may lack.
+    pub(crate) fn or_missing(value: Option<impl Into<Value>>) -> Value {
+        value.map_or(Value::Missing, Into::into)
     }
 
     /// The memory that it would take if it shared nothing. That also bounds its length in a reply.
     pub(crate) fn memory(&self) -> usize {
         let heap = match self {
-            Value::Number(_) | Value::Null => 0,
+            Value::Number(_) | Value::Null | Value::Missing => 0,
             Value::Text(text) => text.len() + ALLOCATION_BYTES,
             Value::List(list) => list.memory.saturating_add(3 * ALLOCATION_BYTES),
         };
@@ -102,17 +113,18 @@ impl Value {
         match self {
             Value::Number(number) => Some(number_text(*number).into()),
             Value::Text(text) => Some(Cow::Borrowed(text)),
-            Value::List(_) | Value::Null => None,
+            Value::List(_) | Value::Null | Value::Missing => None,
         }
     }
 
-    /// The value's truth as a condition; null has none.
+    /// The value's truth as a condition; a missing one has none.
     pub(crate) fn truth(&self) -> Option<bool> {
         match self {
             Value::Number(number) => Some(*number != 0.0),
             Value::Text(text) => Some(!text.is_empty()),
             Value::List(list) => Some(!list.items.is_empty()),
-            Value::Null => None,
+            Value::Null => Some(false),
+            Value::Missing => None,
         }
     }
 
@@ -138,7 +150,7 @@ impl Value {
             Value::Number(_) => 0,
             Value::Text(_) => 1,
             Value::List(list) => 2 + u8::from(list.is_map),
-            Value::Null => 4,
+            Value::Null | Value::Missing => 4,
         }
     }
 }
@@ -146,6 +158,12 @@ impl Value {
 impl From<f64> for Value {
     fn from(number: f64) -> Value {
         Value::Number(number)
+    }
+}
+
+impl From<Vec<u8>> for Value {
+    fn from(text: Vec<u8>) -> Value {
+        Value::text(&text)
     }
 }
 
@@ -197,6 +215,16 @@ pub(crate) fn number_text(number: f64) -> Vec<u8> {
         // The sign of NaN depends on the CPU.
         false if number.is_nan() => text.extend(b"nan"),
         false => write_significant(&mut text, number, 12),
+    }
+    text
+}
+
+/// Like [`number_text`], with more digits where those would make it another number.
+pub(crate) fn exact_number_text(number: f64) -> Vec<u8> {
+    let mut text = number_text(number);
+    if !number.is_nan() && parse_f64(&text) != Some(number) {
+        text.clear();
+        write_f64(&mut text, number);
     }
     text
 }

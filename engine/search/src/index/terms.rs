@@ -8,7 +8,7 @@ use super::document::{Item, Stored, Terms};
 use super::extract::Strings;
 use super::postings::Posting;
 use crate::schema::{Definition, Field, FieldKind, TextFields};
-use crate::text::{DERIVED, Language, Word, lower_case, sound, tokens};
+use crate::text::{DERIVED, Language, Word, folded, lower_case, sound, tokens};
 
 /// The term of the words with this stem, other than the stem itself.
 pub(crate) fn stem_term(stem: &[u8]) -> Word {
@@ -90,7 +90,7 @@ pub(crate) fn sort_text(field: &Field, text: &[u8]) -> Word {
     );
     match field.is_unnormalized || is_case_sensitive {
         true => Word::from(text),
-        false => lower_case(text),
+        false => folded(text),
     }
 }
 

@@ -15,7 +15,7 @@ use alloc::vec::Vec;
 pub(crate) use field::{Field, FieldKind};
 pub(crate) use synonyms::Synonyms;
 
-use crate::expression::KeyFilter;
+use crate::expression::{KeyFilter, Value};
 use crate::source::{Locator, Source};
 use crate::text::{Language, StopWords};
 
@@ -97,7 +97,13 @@ impl Definition {
 
     /// Whether the value of a key is of the right type, and satisfies the filter.
     pub(crate) fn accepts(&self, key: &[u8], source: Source<'_>) -> bool {
-        let field = |name: &[u8]| source.get(&self.locator(name));
+        let field = |name: &[u8]| {
+            let value = Value::or_missing(source.get(&self.locator(name)));
+            let is_numeric = self
+                .field(name)
+                .is_some_and(|it| it.kind == FieldKind::Numeric);
+            (value.to_number().filter(|_| is_numeric)).map_or(value, Value::Number)
+        };
         source.key_type() == self.key_type
             && (self.filter.as_ref()).is_none_or(|it| it.accepts(key, &field))
     }

@@ -9,7 +9,7 @@ use reprise_keyspace::data::pace::{LOOKUP, Pace};
 use reprise_value::number::parse_f64;
 
 use super::{Suggestion, Suggestions, name_of};
-use crate::text::lower_case;
+use crate::text::folded;
 use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments};
 
 const TEXT_BYTES_MAX: usize = 1024;
@@ -90,7 +90,7 @@ pub(crate) fn get(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.out.array(0);
         return Ok(());
     }
-    let prefix = lower_case(args[2]);
+    let prefix = folded(args[2]);
     long::reply_from(d, args[1], async move |all: &Suggestions, out, pace| {
         options.reply(all, &prefix, out, pace).await;
     })

@@ -16,8 +16,6 @@ use reprise_keyspace::store::RegisteredCollection;
 use reprise_value::ordered_map::OrderedMap;
 use reprise_value::size_class::size_class;
 
-use crate::text::lower_case;
-
 /// What the module registers.
 pub(crate) const TYPE: ModuleType = ModuleType {
     info: &rdb::SUGGESTIONS,
@@ -67,7 +65,7 @@ struct Suggestion {
 }
 
 fn name_of(text: &[u8]) -> Name {
-    let (folded, text): Name = (lower_case(text)[..].into(), text.into());
+    let (folded, text): Name = (crate::text::folded(text)[..].into(), text.into());
     (
         if folded == text {
             Rc::clone(&text)

@@ -5,6 +5,7 @@ mod pattern;
 mod phonetic;
 mod stop_words;
 
+use alloc::string::String;
 use core::ops::Range;
 
 use smallvec::SmallVec;
@@ -111,10 +112,26 @@ pub(crate) fn lower_case(text: &[u8]) -> Word {
     word
 }
 
+/// Like [`lower_case`], but also `ß` becomes `ss`: for sorting and for suggestions.
+pub(crate) fn folded(text: &[u8]) -> Word {
+    let lower = lower_case(text);
+    let Some(letters) = (str::from_utf8(&lower).ok()).filter(|it| !it.is_ascii()) else {
+        return lower;
+    };
+    let mut capitals = String::new();
+    for letter in letters.chars() {
+        match letter {
+            // Its capital is that of `i`.
+            'ı' => capitals.push(letter),
+            _ => capitals.extend(letter.to_uppercase()),
+        }
+    }
+    lower_case(capitals.as_bytes())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use alloc::string::String;
     use alloc::vec::Vec;
 
     fn words(text: &[u8]) -> Vec<String> {

@@ -15,7 +15,7 @@ use reprise_keyspace::data::options::is;
 use reprise_value::number::parse_i64;
 
 use super::{FUSED, Fusion, Hybrid};
-use crate::aggregate::clauses::{Clause, Clauses, property};
+use crate::aggregate::clauses::{Clause, Clauses, load};
 use crate::aggregate::pipeline::Settings;
 use crate::aggregate::plan::{Context, Plan, SCORE};
 use crate::expression::KEY;
@@ -70,8 +70,10 @@ impl Hybrid {
                     " is not supported in FT.HYBRID",
                 ));
             }
+            if words.take("LOAD") {
+                clauses.add(load(words, true)?)?;
             // Any order will do for NOSORT.
-            if !(words.take("NOSORT")
+            } else if !(words.take("NOSORT")
                 || clauses.take_option(words)?
                 || request.take_option(words)?)
             {
@@ -220,7 +222,9 @@ impl<'a> Similarity<'a> {
             });
         }
         let mut similarity = Similarity {
-            field: property(words.value("VSIM")?),
+            field: (words.value("VSIM")?.strip_prefix(b"@")).ok_or(CommandError::fixed(
+                "SEARCH_SYNTAX Missing @ prefix for vector field name",
+            ))?,
             vector: words.value("VSIM")?,
             neighbours: DEFAULT_NEIGHBOURS,
             radius: None,

@@ -7,15 +7,18 @@ use alloc::vec::Vec;
 use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::data::pace::Pace;
+use reprise_value::number::parse_f64;
 
 use super::options::Options;
+use crate::expression::{KEY, exact_number_text};
 use crate::highlight::Highlighting;
 use crate::query::{MatchedTerms, Query};
-use crate::schema::{Definition, Field};
+use crate::schema::{Definition, Field, FieldKind, KeyType};
 use crate::source::{Locator, Source};
 use crate::vector::distance_text;
 
-pub(super) type Fields = Vec<(Vec<u8>, Vec<u8>)>;
+/// Names and values. JSON's null has no value.
+pub(super) type Fields = Vec<(Vec<u8>, Option<Vec<u8>>)>;
 
 /// As in Redis, distances come first, and then the field of SORTBY.
 pub(super) struct Content {
@@ -30,7 +33,10 @@ pub(super) struct Content {
 enum Column {
     /// An index of [`Query::yields`].
     Distance(usize),
+    Key,
     Value(Locator),
+    /// A NUMERIC field in RETURN.
+    Number(Locator),
 }
 
 impl Content {
@@ -45,6 +51,12 @@ impl Content {
             return Ok(None);
         }
         let has_rest = options.returned.is_none();
+        if has_rest && definition.key_type == KeyType::Json && !options.highlighting.is_empty() {
+            return Err(CommandError::fixed(
+                "SEARCH_QUERY_BAD HIGHLIGHT/SUMMARIZE on JSON indexes requires RETURN with explicit field names",
+            ));
+        }
+        let is_number = |it: &Field| !has_rest && it.kind == FieldKind::Numeric;
         let mut returned = options.returned.unwrap_or_else(|| {
             let sorted_by = options
                 .sort_by
@@ -59,6 +71,10 @@ impl Content {
             .sort_by_key(|(field, _)| (yielded(field).is_none(), Some(*field) != options.sort_by));
         let column = |(field, name): (&[u8], &[u8])| match yielded(field) {
             Some(at) => (name.into(), Column::Distance(at)),
+            None if field == KEY => (name.into(), Column::Key),
+            None if definition.field(field).is_some_and(is_number) => {
+                (name.into(), Column::Number(definition.locator(field)))
+            }
             None => (name.into(), Column::Value(definition.locator(field))),
         };
         Ok(Some(Content {
@@ -71,7 +87,8 @@ impl Content {
 
     /// Whether the content needs the values of the keys.
     pub(crate) fn reads_keys(&self) -> bool {
-        self.has_rest || (self.columns.iter()).any(|it| matches!(it.1, Column::Value(_)))
+        self.has_rest
+            || (self.columns.iter()).any(|it| matches!(it.1, Column::Value(_) | Column::Number(_)))
     }
 
     /// Whether the content needs the query's terms.
@@ -82,7 +99,7 @@ impl Content {
     /// What the columns have beyond `own_bytes`, because they repeat the document, is taken from the allowance.
     pub(crate) async fn fields(
         &self,
-        source: Option<Source<'_>>,
+        (key, source): (&[u8], Option<Source<'_>>),
         (mut own_bytes, allowance): (usize, &mut Allowance),
         distance: impl Fn(usize) -> Option<f64>,
         (definition, terms): (&Definition, Option<&MatchedTerms<'_>>),
@@ -92,16 +109,23 @@ impl Content {
         for (name, column) in &self.columns {
             let value = match (column, source) {
                 (Column::Distance(yielded), _) => distance(*yielded).map(distance_text),
-                (Column::Value(locator), Some(source)) => {
+                (Column::Key, _) => Some(key.into()),
+                (Column::Value(locator) | Column::Number(locator), Some(source)) => {
                     match source.load(locator, self.dialect, pace).await? {
+                        Some(value) if matches!(column, Column::Number(_)) => {
+                            Some(plain_number(value))
+                        }
                         Some(value) => Some(
                             self.marked(&locator.text, value, (definition, terms), pace)
                                 .await?,
                         ),
-                        None => None,
+                        None => {
+                            fields.extend(source.has_null(locator).then(|| (name.to_vec(), None)));
+                            None
+                        }
                     }
                 }
-                (Column::Value(_), None) => None,
+                (Column::Value(_) | Column::Number(_), None) => None,
             };
             if let Some(value) = value {
                 let bytes = name.len() + value.len();
@@ -109,7 +133,7 @@ impl Content {
                     allowance.grow_by(bytes - own_bytes)?;
                 }
                 own_bytes = own_bytes.saturating_sub(bytes);
-                fields.push((name.to_vec(), value));
+                fields.push((name.to_vec(), Some(value)));
             }
         }
         let Some(source) = source.filter(|_| self.has_rest) else {
@@ -120,12 +144,19 @@ impl Content {
             &definition.score_field,
             &definition.payload_field,
         ];
-        let hidden = (hidden.into_iter().flatten().map(|it| &it.text))
-            .chain(self.columns.iter().map(|it| &it.0));
+        let distances = (self.columns.iter()).filter(|it| matches!(it.1, Column::Distance(_)));
+        let hidden =
+            (hidden.into_iter().flatten().map(|it| &it.text)).chain(distances.map(|it| &it.0));
+        let columns = fields.len();
         for (name, value) in source.load_all(self.dialect, pace).await {
-            if !hidden.clone().any(|it| **it == *name) {
-                let value = self.marked(&name, value, (definition, terms), pace).await?;
-                fields.push((name, value));
+            if hidden.clone().any(|it| **it == *name) {
+                continue;
+            }
+            let value = Some(self.marked(&name, value, (definition, terms), pace).await?);
+            // The field of SORTBY gives way to the key's own field with its name.
+            match fields[..columns].iter_mut().find(|it| it.0 == name) {
+                Some(sorted) => sorted.1 = value,
+                None => fields.push((name, value)),
             }
         }
         Ok(fields)
@@ -152,4 +183,10 @@ impl Content {
         )
         .await
     }
+}
+
+/// A number as Redis writes it, unless it has more digits than a double is sure to keep.
+fn plain_number(text: Vec<u8>) -> Vec<u8> {
+    let number = (text.len() <= f64::DIGITS as usize).then(|| parse_f64(&text));
+    number.flatten().map_or(text, exact_number_text)
 }

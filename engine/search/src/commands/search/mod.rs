@@ -62,10 +62,12 @@ impl Search {
         definition: &Definition,
         config: &DataConfig,
     ) -> Result<Search, CommandError> {
-        let options = Options::parse(words, Request::new(words[0], config))?;
-        options.check_limit(config.search_max_search_results)?;
-        let (mut query, page) = (options.query(definition)?, options.page);
+        let mut options = Options::parse(words, Request::new(words[0], config))?;
+        options.limit(config.search_max_search_results)?;
+        let (mut query, mut page) = (options.query(definition)?, options.page);
         let order = Order::new(&options, &query, definition)?;
+        page.has_text_keys =
+            matches!(order, Order::Field(at, _) if !definition.fields[at].is_sortable);
         if page.count == 0 || !page.with_scores && !matches!(order, Order::Score) {
             query.scorer = None;
         }
@@ -96,6 +98,7 @@ impl Search {
             k: query.nearest.as_ref().map(|it| it.k),
             norm: None,
             is_by_score: matches!(self.order, Order::Score),
+            has_text_keys: page.has_text_keys,
         };
         let (mut rows, mut len) = (out.blank(), 0);
         if !self.counts_all(view) {
@@ -160,6 +163,7 @@ impl Search {
                 let distance = |yielded| hits.distance(found.document, yielded);
                 let mut row = Row {
                     key: Rc::clone(&document.key),
+                    raw_id: page.with_raw_ids.then(|| f64::from(found.document) + 1.0),
                     score: found.score,
                     distance: hits.knn_distance(found.document),
                     sort_key: sort_key.clone(),
@@ -177,7 +181,7 @@ impl Search {
                     let own_bytes = HIT_BYTES + value.as_ref().map_or(0, |it| 2 * it.memory());
                     let room = (own_bytes, &mut allowance);
                     row.fields = content
-                        .fields(source, room, distance, context, pace)
+                        .fields((&document.key, source), room, distance, context, pace)
                         .await?;
                 }
                 write(&row);

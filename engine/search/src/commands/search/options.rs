@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::options::is;
 
+use crate::aggregate::OFFSET_WITHOUT_COUNT;
 use crate::highlight::Highlighting;
 use crate::query::{Kind, Query, Range, Request, circle};
 use crate::schema::Definition;
@@ -35,6 +36,9 @@ pub(super) struct Page {
     pub explains_scores: bool,
     pub with_payloads: bool,
     pub with_sort_keys: bool,
+    /// As in Redis, the sort key of a number is marked as a text unless its field is SORTABLE.
+    pub has_text_keys: bool,
+    pub with_raw_ids: bool,
 }
 
 enum Filter {
@@ -106,6 +110,13 @@ impl<'a> Options<'a> {
             page.with_payloads = true;
         } else if words.take("WITHSORTKEYS") {
             page.with_sort_keys = true;
+        } else if words.take("WITHRAWIDS") {
+            page.with_raw_ids = true;
+        } else if words.take("LOAD") {
+            // All that is replied is loaded anyway.
+            if !words.take("*") {
+                words.list("LOAD")?;
+            }
         } else if words.take("FILTER") {
             let field = words.value("FILTER")?;
             let range = Range::parse(words.value("FILTER")?, words.value("FILTER")?)?;
@@ -136,7 +147,7 @@ impl<'a> Options<'a> {
     fn take_returned(&mut self, list: &'a [&'a [u8]]) -> Outcome {
         const NO_NAME: CommandError =
             CommandError::fixed("RETURN path AS name - must be accompanied with NAME");
-        let (list, returned) = (&mut Words(list), self.returned.get_or_insert_default());
+        let (list, returned) = (&mut Words(list), self.returned.insert(Vec::new()));
         while let Some(field) = list.next() {
             let name = if list.take("AS") {
                 list.next().ok_or(NO_NAME)?
@@ -161,7 +172,8 @@ impl<'a> Options<'a> {
         }
     }
 
-    pub(crate) fn check_limit(&self, most: u64) -> Outcome {
+    /// Lets the page end at hit number `most`.
+    pub(crate) fn limit(&mut self, most: u64) -> Outcome {
         let exceeds = |what| {
             Err(CommandError::text(format!(
                 "{what} exceeds maximum of {most}"
@@ -172,12 +184,13 @@ impl<'a> Options<'a> {
                 count: 0,
                 offset: 1..,
                 ..
-            } => Err(CommandError::fixed(
-                "The `offset` of the LIMIT must be 0 when `num` is 0",
-            )),
+            } => Err(OFFSET_WITHOUT_COUNT),
             Page { count, .. } if count as u64 > most => exceeds("LIMIT"),
             Page { offset, .. } if offset as u64 > most => exceeds("OFFSET"),
-            _ => Ok(()),
+            Page { offset, count, .. } => {
+                self.page.count = count.min(most as usize - offset);
+                Ok(())
+            }
         }
     }
 

@@ -2,8 +2,8 @@
 //!
 //! ```text
 //! part      an array of bulk strings: the summary, then the rows
-//! summary   total, k of KNN, norm, whether the order is by score
-//! row       key, score, distance of KNN, number to sort by, text to sort by, payload, explanation, (name, value)…
+//! summary   total, k of KNN, norm, whether the order is by score, whether sort keys are marked as texts
+//! row       key, the number of WITHRAWIDS (only with that option), score, distance of KNN, number to sort by, text to sort by, payload, explanation, (name, value)…
 //! ```
 //!
 //! Each of these items is its length plus 1 in eight bytes, then its bytes; or a 0 if it is absent. Numbers are doubles.
@@ -34,6 +34,8 @@ pub(super) struct Summary {
     /// See [`Hits::norm`](crate::query::Hits::norm).
     pub norm: Option<f64>,
     pub is_by_score: bool,
+    /// See [`Page::has_text_keys`].
+    pub has_text_keys: bool,
 }
 
 pub(super) fn reply(out: &mut Output, summary: Summary, (len, rows): (usize, Output)) {
@@ -42,6 +44,7 @@ pub(super) fn reply(out: &mut Output, summary: Summary, (len, rows): (usize, Out
     items.number(summary.k.map(|k| k as f64));
     items.number(summary.norm);
     items.bytes(summary.is_by_score.then_some(b""));
+    items.bytes(summary.has_text_keys.then_some(b""));
     out.array(1 + len);
     out.bulk(&items.0);
     out.append(rows);
@@ -55,6 +58,9 @@ pub(super) fn write_row(row: &Row, out: &mut Output) {
     };
     let mut items = Writer::default();
     items.bytes(Some(&row.key));
+    if row.raw_id.is_some() {
+        items.number(row.raw_id);
+    }
     [Some(row.score), row.distance, number]
         .into_iter()
         .for_each(|it| items.number(it));
@@ -63,28 +69,40 @@ pub(super) fn write_row(row: &Row, out: &mut Output) {
         .for_each(|it| items.bytes(it));
     for (name, value) in &row.fields {
         items.bytes(Some(name));
-        items.bytes(Some(value));
+        items.bytes(value.as_deref());
     }
     out.bulk(&items.0);
 }
 
-/// `words` are the query and those after it.
-pub(crate) fn merge(words: &[&[u8]], parts: Vec<Bytes>, mut out: Output, mut pace: Pace) -> Reply {
-    let page = Options::parse(words, Request::plain(words[0])).map(|it| it.page);
+/// `words` are the query and those after it. No page goes beyond `most` hits.
+pub(crate) fn merge(
+    words: &[&[u8]],
+    most: u64,
+    parts: Vec<Bytes>,
+    mut out: Output,
+    mut pace: Pace,
+) -> Reply {
+    let page = Options::parse(words, Request::plain(words[0]))
+        .and_then(|mut it| it.limit(most).map(|()| it.page));
     Box::pin(async move {
         merge_parts(page?, &parts, &mut out, &mut pace).await?;
         Ok(out)
     })
 }
 
-async fn merge_parts(page: Page, parts: &[Bytes], out: &mut Output, pace: &mut Pace) -> Outcome {
+async fn merge_parts(
+    mut page: Page,
+    parts: &[Bytes],
+    out: &mut Output,
+    pace: &mut Pace,
+) -> Outcome {
     let (mut all, mut rows) = (Summary::default(), Vec::new());
     for part in parts {
         let items = RawReply(part).array().ok_or(INVALID_PART)?;
         let mut items = items.into_iter().map(|it| it.bulk().map(Reader));
         let summary = (items.next().flatten().and_then(Reader::summary)).ok_or(INVALID_PART)?;
         for item in items {
-            let mut row = item.and_then(Reader::row).ok_or(INVALID_PART)?;
+            let mut row = item.and_then(|it| it.row(page)).ok_or(INVALID_PART)?;
             pace.spend(row.units()).await;
             row.score *= summary.norm.unwrap_or(1.0);
             // The number makes rows differ, whatever a node sends.
@@ -99,6 +117,7 @@ async fn merge_parts(page: Page, parts: &[Bytes], out: &mut Output, pace: &mut P
             ..summary
         };
     }
+    page.has_text_keys = all.has_text_keys;
     let by_key =
         |a: &(Row, usize), b: &(Row, usize)| key_order(&a.0.key, &b.0.key).then(a.1.cmp(&b.1));
     if let Some(k) = all.k {
@@ -172,12 +191,19 @@ impl<'a> Reader<'a> {
             k: self.number()?.map(|k| k as usize),
             norm: self.number()?,
             is_by_score: self.bytes()?.is_some(),
+            // A node of an earlier release ends before it.
+            has_text_keys: self.bytes().flatten().is_some(),
         })
     }
 
-    fn row(mut self) -> Option<Row> {
+    fn row(mut self, page: Page) -> Option<Row> {
         let mut row = Row {
             key: self.bytes()??.into(),
+            raw_id: if page.with_raw_ids {
+                self.number()?
+            } else {
+                None
+            },
             score: self.number()??,
             distance: self.number()?,
             sort_key: match (self.number()?, self.bytes()?) {
@@ -191,7 +217,7 @@ impl<'a> Reader<'a> {
         };
         while !self.0.is_empty() {
             row.fields
-                .push((self.bytes()??.into(), self.bytes()??.into()));
+                .push((self.bytes()??.into(), self.bytes()?.map(Vec::from)));
         }
         Some(row)
     }
@@ -209,6 +235,7 @@ mod tests {
         for &(key, score, distance, number) in hits {
             let row = Row {
                 key: key.as_bytes().into(),
+                raw_id: None,
                 score,
                 distance: summary.k.map(|_| distance),
                 sort_key: SortKey::Number(number),
@@ -224,8 +251,14 @@ mod tests {
 
     fn merged(words: &str, parts: &[Bytes]) -> String {
         let words = Vec::from_iter(words.split(' ').map(str::as_bytes));
-        let mut out =
-            at_once(merge(&words, parts.into(), Output::default(), Pace::new(5))).unwrap();
+        let mut out = at_once(merge(
+            &words,
+            100,
+            parts.into(),
+            Output::default(),
+            Pace::new(5),
+        ))
+        .unwrap();
         let text = String::from_utf8(out.take_back(0)).unwrap();
         Vec::from_iter(text.lines().filter(|line| !line.starts_with(['*', '$']))).join(" ")
     }
@@ -251,6 +284,7 @@ mod tests {
             k: None,
             norm,
             is_by_score: true,
+            has_text_keys: false,
         };
         let parts = [
             part(summary(Some(2.0)), &[("a", 1.0, 0.0, 0.0)]),

@@ -14,6 +14,8 @@ use super::rank::SortKey;
 #[derive(Debug, PartialEq)]
 pub(super) struct Row {
     pub key: Rc<[u8]>,
+    /// For WITHRAWIDS: the document's number on its node, from 1.
+    pub raw_id: Option<f64>,
     pub score: f64,
     /// The distance that KNN has found.
     pub distance: Option<f64>,
@@ -30,7 +32,7 @@ impl Row {
         let fields = self
             .fields
             .iter()
-            .map(|(name, value)| name.len() + value.len());
+            .map(|(name, value)| name.len() + value.as_ref().map_or(0, Vec::len));
         let others = [&self.payload, &self.explanation]
             .into_iter()
             .flatten()
@@ -50,6 +52,10 @@ impl Row {
         }
         name(out, "id");
         out.bulk(&self.key);
+        if page.with_raw_ids {
+            name(out, "raw_id");
+            out.int(self.raw_id.unwrap_or(0.0) as i64);
+        }
         if page.with_scores {
             name(out, "score");
             self.reply_score(out);
@@ -60,14 +66,14 @@ impl Row {
         }
         if page.with_sort_keys {
             name(out, "sortkey");
-            optional(out, self.sort_key_text().as_deref());
+            optional(out, self.sort_key_text(page).as_deref());
         }
         if page.with_content {
             name(out, "extra_attributes");
             out.map(self.fields.len());
             for (name, value) in &self.fields {
                 out.bulk(name);
-                out.bulk(value);
+                optional(out, value.as_deref());
             }
         }
         if out.resp3 {
@@ -85,11 +91,11 @@ impl Row {
         out.raw(explanation);
     }
 
-    fn sort_key_text(&self) -> Option<Vec<u8>> {
+    fn sort_key_text(&self, page: Page) -> Option<Vec<u8>> {
         match &self.sort_key {
             SortKey::Missing => None,
             SortKey::Number(number) => {
-                let mut text = Vec::from(b"#");
+                let mut text = Vec::from(if page.has_text_keys { b"$" } else { b"#" });
                 write_f64(&mut text, *number);
                 Some(text)
             }
@@ -121,6 +127,7 @@ pub(super) fn reply(out: &mut Output, page: Page, total: usize, (len, rows): (us
 
 fn values_of_row(page: Page) -> usize {
     let options = [
+        page.with_raw_ids,
         page.with_scores,
         page.with_payloads,
         page.with_sort_keys,

@@ -25,7 +25,7 @@ fn steps_load_compute_group_and_sort() {
     talk(
         &mut shop(),
         "FT.AGGREGATE i * LIMIT 0 0 => 4
-         FT.AGGREGATE i * GROUPBY 1 @brand REDUCE SUM 1 @price => 3 brand farm __generated_aliassumprice 12.5 brand hill __generated_aliassumprice 9 brand nil __generated_aliassumprice 0
+         FT.AGGREGATE i * GROUPBY 1 @brand REDUCE SUM 1 @price => 3 brand farm __generated_aliassumprice 12.5 brand hill __generated_aliassumprice 9 brand nil __generated_aliassumprice nan
          FT.AGGREGATE i @tags:{fruit} LOAD 5 @__key @brand note AS n SORTBY 2 @price DESC => 2 __key b brand farm price 10 __key a brand Farm n fresh price 2.5
          FT.AGGREGATE i * LIMIT 0 1 SORTBY 2 @price DESC => 4 price 10
          FT.AGGREGATE i * APPLY split(@tags) AS t FILTER exists(@t) GROUPBY 1 @t REDUCE TOLIST 1 @__key AS k => 3 t drink k c t fruit k a b t red k a c
@@ -52,6 +52,38 @@ fn json_has_numbers_and_from_dialect_3_on_all_matches() {
 }
 
 #[test]
+fn the_last_number_of_a_sort_counts() {
+    let node = &mut server("");
+    node.run("FT.CREATE i SCHEMA n NUMERIC");
+    (0..12).for_each(|n| drop(node.run(&format!("HSET k{n} n {n}"))));
+    talk(
+        node,
+        "FT.AGGREGATE i * SORTBY 2 @n ASC MAX 1 LIMIT 0 2 => 12 n 0 n 1
+         FT.AGGREGATE i * LIMIT 0 1 SORTBY 2 @n ASC MAX 2 WITHSORTKEYS => 12 #0 n 0 #1 n 1
+         FT.AGGREGATE i * LOAD 1 n SORTBY 0 => …n 10 n 11
+         FT.AGGREGATE i * GROUPBY 0 REDUCE COLLECT 7 FIELDS 1 @n SORTBY 2 @n DESC AS c APPLY 0 AS end => …n 2 end 0
+         CONFIG SET search-max-search-results 4
+         FT.SEARCH i * NOCONTENT LIMIT 3 2 => 12 k3",
+    );
+}
+
+#[test]
+fn loaded_values_are_as_their_keys_have_them() {
+    talk(
+        &mut server(""),
+        r#"FT.CREATE i SCHEMA at NUMERIC
+           HSET h at 1799408323.539916
+           FT.AGGREGATE i * LOAD 1 @at APPLY @at+0 AS sum => 1 at 1799408323.539916 sum 1799408323.54
+           FT.AGGREGATE i * GROUPBY 1 @at REDUCE MAX 1 @at AS last => 1 at 1799408323.539916 last 1799408323.539916
+           FT.CREATE j ON JSON SCHEMA $.n AS n NUMERIC $.n[*] AS each NUMERIC $.t AS t TAG
+           JSON.SET a $ '{"n":[1,2,3],"t":null}'
+           FT.AGGREGATE j * LOAD 3 @n @t $.none FILTER "@t != 'x'" => 1 n [1,2,3] t nil
+           FT.AGGREGATE j * GROUPBY 1 @each REDUCE COUNT 0 AS c APPLY @each+1 AS next DIALECT 3 => 1 each [1,2,3] c 1 next 2
+           FT.SEARCH j * RETURN 2 t $.none => 1 a t nil"#,
+    );
+}
+
+#[test]
 fn mistakes_and_limits_are_named() {
     talk(
         &mut shop(),
@@ -63,10 +95,16 @@ fn mistakes_and_limits_are_named() {
          FT.AGGREGATE i * GROUPBY 0 LOAD 1 @price => -LOAD cannot be applied…
          FT.AGGREGATE i * LIMIT 0 -1 => -Bad arguments for LIMIT…
          FT.AGGREGATE i * LOAD 3 a => -Bad arguments for LOAD…
+         FT.AGGREGATE i * GROUPBY 1 brand => …Unknown property `brand`
+         FT.AGGREGATE i * SORTBY 1 price => …requires '@' prefix
+         FT.AGGREGATE i * SORTBY 1 @price SORTBY 1 @brand => …Multiple SORTBY steps
+         FT.AGGREGATE i * APPLY @brand*2 AS x => …Invalid numeric value
+         FT.CREATE j FILTER 1<@price<9 SCHEMA price NUMERIC => …Syntax error at offset 8
          FT.AGGREGATE i * OTHER => -Unknown argument `OTHER`
          CONFIG SET search-max-aggregate-groups 2 search-max-aggregate-results 3
          FT.AGGREGATE i * GROUPBY 1 @brand => -The aggregation has more than 2 groups…
-         FT.AGGREGATE i * LOAD 1 @brand => -The aggregation has more than 3 results…
+         FT.AGGREGATE i * LOAD 1 @__key => 4 __key a __key b __key c
+         FT.AGGREGATE i * LIMIT 0 4 => …LIMIT exceeds maximum of 3
          FT.AGGREGATE i * SORTBY 1 @price MAX 1 => 4 price 2.5",
     );
 }

@@ -35,7 +35,8 @@ fn a_reply_has_what_is_asked_for() {
          FT.SEARCH i * NOCONTENT FILTER price (2.5 +inf => 2 k10 k11
          FT.SEARCH i apple NOCONTENT GEOFILTER at 2 49 50 km => 1 k10
          FT.SEARCH i wine NOCONTENT WITHSCORES EXPLAINSCORE => …words BM25 1.20 document score 1.00 wine: (1.20 = Weight 1.00 IDF 1.20…
-         FT.SEARCH i * LIMIT 1 0 => -The `offset` of the LIMIT must be 0…
+         FT.SEARCH i 'red apple' RETURN 1 name RETURN 2 __key price LOAD 1 name WITHRAWIDS => 1 k9 1 __key k9 price 2.5
+         FT.SEARCH i * LIMIT 1 0 => -SEARCH_LIMIT_OVER The `offset` of the LIMIT must be 0…
          FT.SEARCH i * LIMIT 0 1000001 => -LIMIT exceeds maximum of 1000000
          FT.SEARCH i * EXPLAINSCORE => -EXPLAINSCORE must be accompanied…
          FT.SEARCH i * FORMAT EXPAND => -FORMAT EXPAND is not supported
@@ -53,17 +54,32 @@ fn a_reply_has_what_is_asked_for() {
 fn hits_are_sorted_by_any_field_or_distance() {
     talk(
         &mut shop(),
-        "FT.SEARCH i * NOCONTENT SORTBY price WITHSORTKEYS => 4 k9 #2.5 k11 #9 k10 #10 k12 nil
+        "FT.SEARCH i * NOCONTENT SORTBY price WITHSORTKEYS => 4 k9 k11 k10 k12 nil
          FT.SEARCH i * NOCONTENT SORTBY price DESC => 4 k10 k11 k9 k12
          FT.SEARCH i * NOCONTENT SORTBY brand => 4 k11 k9 k10 k12
          FT.SEARCH i * NOCONTENT SORTBY name DESC LIMIT 1 2 => 4 k11 k9
          FT.SEARCH i wine SORTBY price => 1 k11 price 9 name red wine maker castle v f
+         HSET k11 brand own maker Maße
+         FT.SEARCH i wine SORTBY brand WITHSORTKEYS => 1 k11 brand own name red wine…
          FT.SEARCH i * SORTBY none => -Property `none` not loaded nor in schema
          FT.SEARCH i '*=>[KNN 2 @v $v]' RETURN 1 __v_score PARAMS 2 v e DIALECT 2 => 2 k11 __v_score 1 k10 __v_score 4
          FT.SEARCH i '*=>[KNN 2 @v $v AS d]' NOCONTENT SORTBY price DESC PARAMS 2 v e DIALECT 2 => 2 k10 k11
          FT.SEARCH i 'wine=>[KNN 2 @v $v AS d]' PARAMS 2 v a DIALECT 2 => 1 k11 d 25 name red wine…
          FT.SEARCH i '@v:[VECTOR_RANGE 4 $v]=>{$YIELD_DISTANCE_AS: d} | water' RETURN 1 d SORTBY d DESC PARAMS 2 v a DIALECT 2 => 3 k10 d 4 k9 d 0 k12",
     );
+}
+
+#[test]
+fn sort_keys_are_marked_as_in_redis() {
+    let node = &mut shop();
+    node.run("HSET k11 maker Maße");
+    for (field, key) in [("brand", "$masse"), ("price", "$9")] {
+        let reply = node.run(&format!(
+            "FT.SEARCH i wine NOCONTENT SORTBY {field} WITHSORTKEYS"
+        ));
+        assert!(reply.ends_with(key), "{reply}");
+    }
+    talk(node, "FT.SUGADD s heiß 1\nFT.SUGGET s heiss => hei…");
 }
 
 #[test]
@@ -79,6 +95,7 @@ fn json_is_found_by_each_of_its_values() {
            FT.SEARCH j '@n:[1 1] @n:[3 3] @t:{x,y} @t:{true}' RETURN 6 n $.words[1] AS second none t => 1 a n 3 second three t [\"x,y\",true]
            FT.SEARCH j one RETURN 1 n DIALECT 3 => 1 a n [3,1]
            FT.SEARCH j @n:[2,2] => …\"n\":[2],\"t\":null}
+           FT.SEARCH j one HIGHLIGHT => …requires RETURN
            JSON.NUMINCRBY b $.n[0] 5
            FT.SEARCH j '@n>3' NOCONTENT DIALECT 2 => 1 b"#,
     );
