@@ -74,7 +74,7 @@ fn schema(input: &[u8]) {
     let again = Definition::parse(&Vec::from_iter(words.iter().map(Vec::as_slice)));
     assert_eq!(again.expect("its own words are valid").words(), words);
     index.invariants();
-    (0..lines.len()).for_each(|at| _ = index.remove(&[at as u8 % 4]));
+    (0..lines.len()).for_each(|at| index.write(&[at as u8 % 4], None, None));
     index.invariants();
     assert_eq!((index.len(), index.text.len()), (0, 0));
 }
@@ -115,7 +115,7 @@ fn index(schema: &[u8], documents: &[&[u8]]) -> Option<SearchIndex> {
     let mut index = SearchIndex::new(Rc::new(Definition::parse(&words).ok()?), (1, 2));
     for (at, document) in documents.iter().enumerate() {
         let items = Vec::from_iter(document.split(|byte| *byte == b'|'));
-        index.put(&[at as u8 % 4], &hash(items.as_chunks().0), None);
+        index.write(&[at as u8 % 4], Some(&hash(items.as_chunks().0)), None);
     }
     Some(index)
 }

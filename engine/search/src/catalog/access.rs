@@ -65,18 +65,31 @@ pub(crate) fn definition(d: &Data<'_>, name: &[u8]) -> Result<Rc<Definition>, Co
     find(d, name).map(|entry| Rc::clone(entry.definition()))
 }
 
-/// Goes on with the build of an index for about `units` units; returns whether it is built. It fails if there is no memory
+/// Goes on with the build of an index for about `units` units; returns whether it has all writes. It fails if there is no memory
 /// for that, unless the command can wait for eviction.
 pub(crate) fn build(d: &mut Data<'_>, name: &[u8], units: usize) -> Result<bool, CommandError> {
     let entry = find(d, name)?;
-    if entry.is_built() {
+    if entry.is_current() {
         return Ok(true);
     }
     let name = Rc::clone(&entry.name);
+    if !entry.is_built() && !scan(d, &name, units)? {
+        return Ok(false);
+    }
+    let step = |catalog: &mut Catalog, table: &_| {
+        let hasher = catalog.hasher;
+        catalog.edit(&name, |entry| {
+            entry.is_current() || entry.catch_up_for_query((table, &hasher), units)
+        })
+    };
+    Ok(d.keyspace.store.edit_index(d.db, step) == Some(true))
+}
+
+fn scan(d: &mut Data<'_>, name: &[u8], units: usize) -> Result<bool, CommandError> {
     let is_at_once = units == usize::MAX;
     let units = if is_at_once { CHECKED_UNITS } else { units };
     while d.overdue == Overdue::Keep || d.keyspace.has_room_for_indexes(d.config.maxmemory) {
-        let step = |catalog: &mut Catalog, table: &_| catalog.scan(&name, table, units);
+        let step = |catalog: &mut Catalog, table: &_| catalog.scan(name, table, units);
         let is_built = d.keyspace.store.edit_index(d.db, step) == Some(true);
         if is_built || !is_at_once {
             return Ok(is_built);
@@ -155,7 +168,7 @@ pub fn info(store: &Store, out: &mut Fields) {
     let sum = |figure: fn(&Entry) -> usize| entries().map(figure).sum::<usize>();
     info_fields!(out;
         "search_number_of_indexes": entries().count();
-        "search_number_of_active_indexes_indexing": sum(|it| usize::from(!it.is_built()));
+        "search_number_of_active_indexes_indexing": sum(|it| usize::from(!it.is_current()));
         "search_total_num_docs_in_indexes": sum(|it| it.index.len());
         "search_used_memory_indexes": catalogs.clone().map(Index::memory).sum::<usize>();
         "search_used_memory_vector_index": sum(|it| it.index.statistics().vector_bytes);

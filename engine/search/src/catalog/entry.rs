@@ -10,6 +10,7 @@ use core::cell::Cell;
 
 use reprise_keyspace::store::{EntryRef, Hasher, Object, Table};
 
+use super::backlog::Backlog;
 use super::{NAME_BYTES, Name};
 use crate::index::SearchIndex;
 use crate::schema::Definition;
@@ -22,6 +23,7 @@ pub(crate) struct Entry {
     pub name: Name,
     pub index: SearchIndex,
     scan: Option<Scan>,
+    backlog: Backlog,
     /// The index was created without a scan, so it may lack keys.
     is_partial: bool,
     graphs: Vec<SavedGraph>,
@@ -84,6 +86,7 @@ impl Entry {
             own_bytes: size_of::<Entry>() + NAME_BYTES,
             index: SearchIndex::new(Rc::new(definition), secret),
             scan: scans.then_some(scan),
+            backlog: Backlog::default(),
             is_partial: !scans,
             graphs: Vec::new(),
             graph_error: None,
@@ -102,15 +105,21 @@ impl Entry {
         self.index.definition()
     }
 
-    /// Whether the index has all keys.
+    /// Whether the scan has come to its end.
     pub(crate) fn is_built(&self) -> bool {
         self.scan.is_none()
     }
 
-    /// The share of the keys that have been scanned.
+    /// Whether queries need not wait.
+    pub(crate) fn is_current(&self) -> bool {
+        self.is_built() && self.backlog.is_empty()
+    }
+
+    /// The share of the keys that have been scanned; below 1 for as long as queries wait.
     pub(crate) fn progress(&self) -> f64 {
         const END: f64 = (1u64 << 32) as f64;
-        (self.scan).map_or(1.0, |scan| (scan.position >> 32) as f64 / END)
+        let scanned = if self.backlog.is_empty() { 1.0 } else { 0.99 };
+        (self.scan).map_or(scanned, |scan| (scan.position >> 32) as f64 / END)
     }
 
     /// The number of vectors that are in no graph yet.
@@ -119,6 +128,7 @@ impl Entry {
     }
 
     pub(super) fn redefine(&mut self, definition: Definition) {
+        self.backlog.interrupt();
         let old = self.index.definition();
         if definition.fields.len() > old.fields.len() {
             let (position, is_first) = (0, self.index.len() == 0);
@@ -134,7 +144,8 @@ impl Entry {
     }
 
     pub(super) fn put(&mut self, key: &[u8], value: &Object, deadline: Option<u64>, now_ms: u64) {
-        self.index.put(key, value, deadline);
+        self.backlog
+            .write(&mut self.index, key, Some(value), deadline);
         self.writes_since_deletion = self.writes_since_deletion.map(|writes| writes + 1);
         self.written_ms = Some(now_ms);
         self.used_ms.set(self.used_ms.get().max(now_ms));
@@ -144,11 +155,39 @@ impl Entry {
     }
 
     pub(super) fn remove(&mut self, key: &[u8]) {
-        self.index.remove(key);
+        self.backlog.write(&mut self.index, key, None, None);
     }
 
     pub(super) fn set_deadline(&mut self, key: &[u8], deadline: Option<u64>) {
-        self.index.set_deadline(key, deadline);
+        self.backlog.set_deadline(&mut self.index, key, deadline);
+    }
+
+    /// Takes a key that the scan has come to; returns the units of work.
+    pub(super) fn put_scanned(&mut self, found: EntryRef<'_>) -> usize {
+        let write = |value: &Object| {
+            self.backlog
+                .write(&mut self.index, found.key(), Some(value), found.deadline())
+        };
+        found.read_collection(write).unwrap_or(0)
+    }
+
+    pub(super) fn has_backlog(&self) -> bool {
+        self.backlog.needs_upkeep()
+    }
+
+    /// Does a step of the backlog.
+    pub(super) fn catch_up(&mut self, keys: (&Table, &Hasher), units: usize) {
+        self.backlog.step(&mut self.index, keys, units);
+    }
+
+    /// The same for a query, which may have to do all of it. Returns whether none is left.
+    pub(super) fn catch_up_for_query(&mut self, keys: (&Table, &Hasher), units: usize) -> bool {
+        let is_at_once = self.backlog.wait() || units == usize::MAX;
+        self.catch_up(keys, units);
+        while is_at_once && !self.backlog.is_empty() {
+            self.catch_up(keys, units);
+        }
+        self.backlog.is_empty()
     }
 
     /// The hash of the keys that its scan comes to next.
@@ -187,7 +226,10 @@ impl Entry {
     }
 
     pub(super) fn needs_upkeep(&self) -> bool {
-        !self.is_built() || !self.graphs.is_empty() || self.index.needs_upkeep()
+        !self.is_built()
+            || self.has_backlog()
+            || !self.graphs.is_empty()
+            || self.index.needs_upkeep()
     }
 
     /// Notes that the index is taken from the busy ones, to have its turn.
@@ -214,7 +256,7 @@ impl Entry {
     /// After any change: brings the catalog's memory up to date, and joins the busy ones if there is work.
     #[inline]
     pub(super) fn settle(&mut self, bytes: &mut usize, busy: &mut VecDeque<Name>) {
-        let memory = self.own_bytes + self.index.memory();
+        let memory = self.memory();
         *bytes = *bytes + memory - core::mem::replace(&mut self.accounted, memory);
         if !self.is_queued && self.needs_upkeep() {
             self.is_queued = true;
@@ -222,19 +264,24 @@ impl Entry {
         }
     }
 
+    fn memory(&self) -> usize {
+        self.own_bytes + self.backlog.memory() + self.index.memory()
+    }
+
     pub(crate) fn accounted(&self) -> usize {
         self.accounted
     }
 
     pub(super) fn free_step(&mut self, budget: usize) -> bool {
-        self.index.free_step(budget)
+        self.backlog.interrupt();
+        self.backlog.free_step(budget) && self.index.free_step(budget)
     }
 
     /// Compares it with an index that is built afresh from the keys that it should have.
     pub(super) fn invariants(&self, table: &Table, hasher: &Hasher) {
-        assert_eq!(self.accounted, self.own_bytes + self.index.memory());
+        assert_eq!(self.accounted, self.memory());
         self.index.invariants();
-        if self.scan.is_some_and(|scan| !scan.is_first) {
+        if !self.backlog.is_empty() || self.scan.is_some_and(|scan| !scan.is_first) {
             return;
         }
         let mut fresh = SearchIndex::new(Rc::clone(self.definition()), hasher.keys());
@@ -243,15 +290,10 @@ impl Entry {
             position = table.walk(at, |_, entry| {
                 let key = entry.key();
                 if !self.will_scan(key, hasher) && (!self.is_partial || self.index.contains(key)) {
-                    put_covered(&mut fresh, entry);
+                    entry.read_collection(|value| fresh.write(key, Some(value), entry.deadline()));
                 }
             });
         }
         self.index.assert_same(&fresh);
     }
-}
-
-/// Gives an index a key, if that is one of its own; returns the units of work.
-pub(super) fn put_covered(index: &mut SearchIndex, entry: EntryRef<'_>) -> usize {
-    (entry.read_collection(|value| index.put(entry.key(), value, entry.deadline()))).unwrap_or(0)
 }

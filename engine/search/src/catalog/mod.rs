@@ -3,6 +3,7 @@
 //! Like the keys, it is emptied by FLUSHDB and goes along with SWAPDB.
 
 mod access;
+mod backlog;
 mod entry;
 mod expiry;
 mod prefixes;
@@ -249,18 +250,28 @@ impl Catalog {
             has_room,
         } = step;
         (self.expiry).advance(&mut self.entries, now_ms, expires, self.hasher.by_slot());
-        if let Some(name) = self.busy.pop_front_if(|_| has_room) {
+        if let Some(name) = self.next_busy(has_room).and_then(|at| self.busy.remove(at)) {
+            let (hasher, has_backlog) = (self.hasher, self.entries[&name].has_backlog());
             self.edit(&name, |entry| {
                 entry.dequeue();
-                if entry.is_built() {
+                if has_backlog {
+                    entry.catch_up((table, &hasher), units);
+                } else if entry.is_built() {
                     entry.upkeep(units);
                 }
             });
-            self.scan(&name, table, units);
+            if !has_backlog {
+                self.scan(&name, table, units);
+            }
         }
         let has_garbage = !self.free_dropped(units / LOOKUP);
         self.cursors.upkeep(now_ms, units);
-        has_garbage || self.cursors.has_upkeep() || has_room && !self.busy.is_empty()
+        has_garbage || self.cursors.has_upkeep() || self.next_busy(has_room).is_some()
+    }
+
+    /// The place of the busy index whose turn it is. A backlog has writes that were accepted, and needs no room.
+    fn next_busy(&self, has_room: bool) -> Option<usize> {
+        (self.busy.iter()).position(|name| has_room || self.entries[name].has_backlog())
     }
 
     /// Frees about `budget` allocations of dropped indexes; returns whether none is left.

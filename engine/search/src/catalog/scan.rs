@@ -9,7 +9,6 @@ use reprise_keyspace::data::pace::LOOKUP;
 use reprise_keyspace::store::{EntryRef, Table};
 
 use super::Catalog;
-use super::entry::put_covered;
 
 impl Catalog {
     /// Scans keys for an index for about `units` units; returns whether it has all.
@@ -28,7 +27,7 @@ impl Catalog {
                 for name in self.prefixes.covering(found.key()) {
                     let entry = self.entries.get_mut(name).expect("it has prefixes");
                     if entry.scan_position() == Some(start) {
-                        spent += put_covered(&mut entry.index, found);
+                        spent += entry.put_scanned(found);
                     }
                 }
             };

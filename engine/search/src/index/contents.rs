@@ -3,9 +3,11 @@
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
+use reprise_keyspace::data::pace::{Pace, at_once};
 use reprise_value::mover::Mover;
 use reprise_value::ordered_map::OrderedMap;
 use reprise_value::siphash::siphash;
+use smallvec::SmallVec;
 
 use super::DocumentId;
 use super::dictionary::{Dictionary, LEAF_ENTRIES};
@@ -36,6 +38,8 @@ pub(crate) struct Contents {
     pub(super) totals: Totals,
     /// The memory of `fields`.
     field_bytes: usize,
+    /// A document has had another language than the index.
+    has_other_languages: bool,
 }
 
 #[derive(Clone)]
@@ -98,6 +102,7 @@ impl Contents {
             secret,
             totals: Totals::default(),
             field_bytes: 0,
+            has_other_languages: false,
         };
         contents.redefine(definition);
         contents
@@ -231,29 +236,38 @@ impl Contents {
     }
 
     /// Gives a document other values. Only the fields that differ are indexed anew.
-    pub(super) fn update(&mut self, id: DocumentId, extract: &Extract<'_>) {
+    pub(super) async fn update(&mut self, id: DocumentId, extract: &Extract<'_>, pace: &mut Pace) {
         let (definition, old) = (Rc::clone(&self.definition), self.document(id).clone());
+        self.has_other_languages |= extract.language != definition.language;
         let is_stored =
             |it: &Extracted<'_>| !matches!(it, Extracted::Missing | Extracted::Vectors(_));
-        let last = extract.values.iter().rposition(is_stored);
-        let values = (extract.values.iter().enumerate()).map(|(field, value)| match value {
-            Extracted::Missing | Extracted::Vectors(_) => Stored::Missing,
-            Extracted::Numbers(numbers) => match numbers[..] {
-                [only] => Stored::Number(only),
-                _ => Stored::Numbers(numbers[..].into()),
-            },
-            Extracted::Shape(shape) => Stored::Shape(Rc::clone(shape)),
-            Extracted::Strings(strings) => {
-                self.terms(field, strings, extract.language, old.value(field))
-            }
-        });
+        let len = extract
+            .values
+            .iter()
+            .rposition(is_stored)
+            .map_or(0, |last| last + 1);
+        let mut values = SmallVec::<_, 8>::with_capacity(len);
+        for (field, value) in extract.values[..len].iter().enumerate() {
+            values.push(match value {
+                Extracted::Missing | Extracted::Vectors(_) => Stored::Missing,
+                Extracted::Numbers(numbers) => match numbers[..] {
+                    [only] => Stored::Number(only),
+                    _ => Stored::Numbers(numbers[..].into()),
+                },
+                Extracted::Shape(shape) => Stored::Shape(Rc::clone(shape)),
+                Extracted::Strings(strings) => {
+                    self.terms(field, strings, extract.language, old.value(field), pace)
+                        .await
+                }
+            });
+        }
         let mut new = Document {
-            values: last.map(|last| values.take(last + 1).collect()),
+            values: (len > 0).then(|| values.into_iter().collect()),
             extras: shared(extract.extras.clone()),
             score: extract.score,
             ..old.clone()
         };
-        self.reindex(id, &definition, &old, &mut new);
+        self.reindex(id, &definition, &old, &mut new, pace).await;
         self.replace(id, new);
     }
 
@@ -264,7 +278,7 @@ impl Contents {
         self.replace(id, document);
     }
 
-    pub(super) fn remove(&mut self, id: DocumentId) {
+    pub(super) async fn remove(&mut self, id: DocumentId, pace: &mut Pace) {
         let old = self.documents.remove(id);
         self.totals.count(&old, -1);
         self.keys.remove(&(siphash(self.secret, &old.key), id));
@@ -272,7 +286,8 @@ impl Contents {
             values: None,
             ..old.clone()
         };
-        self.reindex(id, &Rc::clone(&self.definition), &old, &mut empty);
+        self.reindex(id, &Rc::clone(&self.definition), &old, &mut empty, pace)
+            .await;
     }
 
     fn replace(&mut self, id: DocumentId, new: Document) {
@@ -281,16 +296,24 @@ impl Contents {
         self.totals.count(&old, -1);
     }
 
-    fn terms(
+    async fn terms(
         &mut self,
         at: usize,
         strings: &Strings<'_>,
         language: Language,
         old: &Stored,
+        pace: &mut Pace,
     ) -> Stored {
+        const HASHED_AT_ONCE: usize = 1 << 16;
         let hash = |before, text: &[u8]| siphash((self.secret.0 ^ before, self.secret.1), text);
-        let start = hash(0, language.name().as_bytes());
-        let fingerprint = strings.iter().fold(start, |before, it| hash(before, it));
+        let mut fingerprint = hash(0, language.name().as_bytes());
+        for text in strings {
+            fingerprint = fingerprint.wrapping_add(1 + text.len() as u64);
+            for piece in text.chunks(HASHED_AT_ONCE) {
+                fingerprint = hash(fingerprint, piece);
+                pace.spend_on(2, piece).await;
+            }
+        }
         if old
             .terms()
             .is_some_and(|it| it.has_fingerprint(fingerprint))
@@ -303,18 +326,30 @@ impl Contents {
             _ => &mut self.text,
         };
         let value = (&self.definition.fields[at], strings, fingerprint);
-        let terms = terms::intern(dictionary, value, (language, &self.definition));
+        // Once this is false it stays so, because fields are only added.
+        let stems_all_alike = value.0.text_bit() != 0
+            && !self.has_other_languages
+            && self.definition.unstemmed_fields() == 0;
+        let terms = terms::intern(
+            dictionary,
+            value,
+            (language, stems_all_alike),
+            &self.definition,
+            pace,
+        )
+        .await;
         self.field_bytes += self.fields[at].memory();
         Stored::Terms(terms)
     }
 
     /// Changes the postings from those of `old` to those of `new`, which gets the figures of its text.
-    fn reindex(
+    async fn reindex(
         &mut self,
         id: DocumentId,
         definition: &Definition,
         old: &Document,
         new: &mut Document,
+        pace: &mut Pace,
     ) {
         let mut has_other_text = false;
         for (at, (field, index)) in definition.fields.iter().zip(&mut self.fields).enumerate() {
@@ -326,18 +361,24 @@ impl Contents {
             match index {
                 FieldIndex::Elsewhere => has_other_text |= field.text_bit() != 0,
                 FieldIndex::Tags(tags) => {
-                    let old = terms::distinct([old]).into_iter();
-                    tags.replace(id, old, &terms::tag_postings(id, new));
+                    let old = terms::distinct([old], pace).await;
+                    let new = terms::tag_postings(id, new, pace).await;
+                    tags.replace(id, &old, &new, pace).await;
                 }
-                FieldIndex::Numbers(numbers) => numbers.replace(id, old.numbers(), new.numbers()),
+                FieldIndex::Numbers(numbers) => {
+                    numbers
+                        .replace(id, old.numbers(), new.numbers(), pace)
+                        .await
+                }
             }
             self.field_bytes += index.memory();
         }
         if has_other_text {
-            let text = Text::of((id, new.values()), definition);
+            let text = Text::of((id, new.values()), definition, pace).await;
             let old = (definition.fields.iter().zip(old.values()))
                 .filter_map(|(field, value)| (field.text_bit() != 0).then_some(value));
-            (self.text).replace(id, terms::distinct(old).into_iter(), &text.postings);
+            let old = terms::distinct(old, pace).await;
+            self.text.replace(id, &old, &text.postings, pace).await;
             (new.length, new.max_frequency) = (text.length, text.max_frequency);
         }
     }
@@ -353,10 +394,11 @@ impl Contents {
             mover,
             &mut |_, _| {},
         );
+        let terms = |value| at_once(terms::distinct([value], &mut Pace::endless()));
         for (index, value) in self.fields.iter_mut().zip(document.values()) {
             match index {
-                FieldIndex::Elsewhere => self.text.defrag(id, &terms::distinct([value]), mover),
-                FieldIndex::Tags(tags) => tags.defrag(id, &terms::distinct([value]), mover),
+                FieldIndex::Elsewhere => self.text.defrag(id, &terms(value), mover),
+                FieldIndex::Tags(tags) => tags.defrag(id, &terms(value), mover),
                 FieldIndex::Numbers(numbers) => numbers.defrag(id, value.numbers(), mover),
             }
         }
@@ -382,6 +424,7 @@ impl Contents {
 
     /// Checks that all which is derived from the documents agrees with them.
     pub(super) fn invariants(&self) {
+        let pace = &mut Pace::endless();
         self.documents.invariants();
         self.text.invariants();
         assert_eq!(self.keys.len(), self.len());
@@ -394,7 +437,7 @@ impl Contents {
         for (id, document) in self.documents.iter() {
             assert_eq!(self.find(&document.key), Some(id));
             totals.count(document, 1);
-            let text = Text::of((id, document.values()), &self.definition);
+            let text = at_once(Text::of((id, document.values()), &self.definition, pace));
             assert!(text.length == document.length && text.max_frequency == document.max_frequency);
             postings += has(&self.text, &text.postings);
         }
@@ -406,12 +449,15 @@ impl Contents {
                 FieldIndex::Elsewhere => {}
                 FieldIndex::Tags(tags) => {
                     tags.invariants();
-                    let postings = values.map(|(id, it)| has(tags, &terms::tag_postings(id, it)));
+                    let postings = values
+                        .map(|(id, it)| has(tags, &at_once(terms::tag_postings(id, it, pace))));
                     assert_eq!(postings.sum::<usize>(), tags.postings());
                 }
                 FieldIndex::Numbers(numbers) => {
                     let mut expected = Numbers::default();
-                    values.for_each(|(id, it)| expected.replace(id, &[], it.numbers()));
+                    values.for_each(|(id, it)| {
+                        at_once(expected.replace(id, &[], it.numbers(), pace))
+                    });
                     assert!(numbers.is_same_as(&expected));
                 }
             }

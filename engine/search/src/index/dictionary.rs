@@ -1,5 +1,6 @@
 //! The terms of an index's text, or the tags of one field, each with a number and its postings.
 
+use reprise_keyspace::data::pace::{LOOKUP, Pace};
 use reprise_value::mover::Mover;
 use reprise_value::ordered_map::OrderedMap;
 use reprise_value::size_class::size_class;
@@ -94,17 +95,22 @@ impl Dictionary {
     }
 
     /// Gives a document the `new` postings instead of those for the `old` terms. Both are in the order of the terms.
-    pub(super) fn replace(
+    pub(super) async fn replace(
         &mut self,
         document: DocumentId,
-        old: impl Iterator<Item = TermId>,
+        old: &[TermId],
         new: &[(TermId, Posting)],
+        pace: &mut Pace,
     ) {
         for &(id, posting) in new {
             self.edit(id, true, |postings| postings.insert(posting));
+            pace.spend(2 * LOOKUP).await;
         }
-        for id in old.filter(|id| new.binary_search_by_key(id, |it| it.0).is_err()) {
-            self.edit(id, false, |postings| Some(postings.remove(document)));
+        for id in old {
+            if new.binary_search_by_key(id, |it| it.0).is_err() {
+                self.edit(*id, false, |postings| Some(postings.remove(document)));
+            }
+            pace.spend(2 * LOOKUP).await;
         }
     }
 

@@ -186,22 +186,34 @@ impl Item {
     }
 }
 
-impl Terms {
-    pub(super) fn new(fingerprint: u64, sort_text: Option<&[u8]>, items: &[Item]) -> Terms {
+/// [`Terms`] that get further items.
+pub(super) struct TermsWriter(Vec<u8>);
+
+impl TermsWriter {
+    pub(super) fn new(fingerprint: u64, sort_text: Option<&[u8]>) -> TermsWriter {
         let mut bytes = Vec::from(fingerprint.to_le_bytes());
         varint::push(&mut bytes, sort_text.map_or(0, |it| it.len() as u64 + 1));
         bytes.extend_from_slice(sort_text.unwrap_or_default());
+        TermsWriter(bytes)
+    }
+
+    pub(super) fn extend(&mut self, items: impl IntoIterator<Item = Item>) {
         for item in items {
-            let number = match *item {
+            let number = match item {
                 Item::Gap => 0,
                 Item::Word(id) => 2 * u64::from(id) + 1,
                 Item::Derived(id) => 2 * u64::from(id) + 2,
             };
-            varint::push(&mut bytes, number);
+            varint::push(&mut self.0, number);
         }
-        Terms(bytes[..].into())
     }
 
+    pub(super) fn finish(self) -> Terms {
+        Terms(self.0[..].into())
+    }
+}
+
+impl Terms {
     pub(super) fn has_fingerprint(&self, fingerprint: u64) -> bool {
         self.0.starts_with(&fingerprint.to_le_bytes())
     }

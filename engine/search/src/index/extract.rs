@@ -22,10 +22,7 @@ use crate::source::Source;
 use crate::text::Language;
 use crate::vector::Vectors;
 
-/// A write indexes its key at once, so this bounds how long others wait: the bytes of all its text and tags.
-const BYTES_MAX: usize = 4 << 20;
-
-/// What each string, number or place counts for besides.
+/// What each string, number or place counts for beside its bytes.
 const VALUE_BYTES: usize = 16;
 
 pub(super) type Strings<'a> = SmallVec<Cow<'a, [u8]>, 1>;
@@ -47,14 +44,30 @@ pub(super) struct Extract<'a> {
     pub extras: Extras,
 }
 
+/// Why a key has no [`Extract`].
+pub(super) enum Refusal {
+    /// The value of the field with this number does not fit it.
+    Unfit(usize, String),
+    TooLarge,
+}
+
 impl<'a> Extract<'a> {
-    /// # Errors
-    /// Says which value does not fit its field.
-    pub(crate) fn of(source: Source<'a>, definition: &Definition) -> Result<Extract<'a>, String> {
-        let room = &mut Room(BYTES_MAX);
-        let values = definition.fields.iter().map(|field| match source {
-            Source::Hash(hash) => of_hash(hash.whole(), field, room),
-            Source::Json(root) => of_json(root, field, room),
+    /// Reads at most `bytes_max` bytes of values other than vectors.
+    pub(crate) fn of(
+        source: Source<'a>,
+        definition: &Definition,
+        bytes_max: usize,
+    ) -> Result<Extract<'a>, Refusal> {
+        let room = &mut Room(Some(bytes_max));
+        let values = definition.fields.iter().enumerate().map(|(at, field)| {
+            let value = match source {
+                Source::Hash(hash) => of_hash(hash.whole(), field, room),
+                Source::Json(root) => of_json(root, field, room),
+            };
+            value.map_err(|reason| {
+                room.0
+                    .map_or(Refusal::TooLarge, |_| Refusal::Unfit(at, reason))
+            })
         });
         let [language, score, payload] = [
             &definition.language_field,
@@ -80,14 +93,13 @@ impl<'a> Extract<'a> {
     }
 }
 
-/// What is left of [`BYTES_MAX`].
-struct Room(usize);
+/// The bytes that may still be read; `None` once there were more.
+struct Room(Option<usize>);
 
 impl Room {
     fn take(&mut self, bytes: usize) -> Result<(), String> {
-        self.0 = (self.0.checked_sub(bytes))
-            .ok_or("The indexed values of the key are longer than 4 MiB")?;
-        Ok(())
+        self.0 = self.0.and_then(|left| left.checked_sub(bytes));
+        self.0.map(drop).ok_or_else(String::new)
     }
 }
 

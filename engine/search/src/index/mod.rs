@@ -16,14 +16,13 @@ mod numbers;
 mod postings;
 mod slots;
 mod terms;
+mod write;
 
 use alloc::rc::Rc;
-use alloc::string::String;
+
 use alloc::vec::Vec;
 use core::ops::Deref;
 
-use reprise_base::resp::shown;
-use reprise_keyspace::data::pace::LOOKUP;
 use reprise_keyspace::store::{Collection, Object};
 use reprise_value::copy_on_write::make_mut;
 use reprise_value::hash::Hash;
@@ -33,12 +32,13 @@ pub(crate) use contents::{Contents, SortValue};
 pub(crate) use dictionary::{Dictionary, TermId};
 pub(crate) use document::{Document, Item, Stored};
 pub(crate) use extract::position;
-use extract::{Extract, Extracted};
+
 pub(crate) use postings::{Posting, Postings, gallop};
 pub(crate) use terms::{sort_text, sound_term, stem_term};
+pub(crate) use write::{Failures, Written};
 
 use crate::schema::{Definition, FieldKind};
-use crate::source::Source;
+
 use crate::vector::VectorIndex;
 
 /// The number of a document in its index.
@@ -52,14 +52,6 @@ pub(crate) struct SearchIndex {
     vectors: Vec<(usize, VectorIndex)>,
     failures: Rc<Failures>,
     definition_bytes: usize,
-}
-
-/// The writes whose keys were left out because a value did not fit its field.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Failures {
-    pub count: u64,
-    /// The reason, and the beginning of the key.
-    pub last: Option<(String, Vec<u8>)>,
 }
 
 /// Figures for FT.INFO.
@@ -119,54 +111,6 @@ impl SearchIndex {
         self.find(key).is_some()
     }
 
-    /// A key was written: indexes it if the definition covers it, and otherwise forgets it. `deadline` is when it expires,
-    /// in Unix milliseconds. Returns about the units of work that it took.
-    pub(crate) fn put(&mut self, key: &[u8], value: &Object, deadline: Option<u64>) -> usize {
-        if !self.definition.covers(key) {
-            return 1;
-        }
-        let definition = Rc::clone(&self.definition);
-        let source = Source::of(value, 0).filter(|it| definition.accepts(key, *it));
-        let mut extract = match source.map(|source| Extract::of(source, &definition)) {
-            Some(Ok(extract)) => extract,
-            Some(Err(reason)) => {
-                let failures = make_mut(&mut self.failures);
-                failures.count += 1;
-                failures.last = Some((reason, shown(key).into()));
-                return self.remove(key);
-            }
-            None => return self.remove(key),
-        };
-        extract.extras.deadline = deadline;
-        let contents = make_mut(&mut self.contents);
-        let id = contents.find(key).unwrap_or_else(|| contents.add(key));
-        contents.update(id, &extract);
-        for (field, index) in &mut self.vectors {
-            match core::mem::replace(&mut extract.values[*field], Extracted::Missing) {
-                Extracted::Vectors(vectors) => index.put(id, vectors),
-                _ => index.remove(id),
-            }
-        }
-        self.units_of(id)
-    }
-
-    /// A key is gone. Returns about the units of work that it took.
-    pub(crate) fn remove(&mut self, key: &[u8]) -> usize {
-        let Some(id) = (self.definition.covers(key).then(|| self.find(key))).flatten() else {
-            return LOOKUP;
-        };
-        let units = self.units_of(id);
-        make_mut(&mut self.contents).remove(id);
-        (self.vectors.iter_mut()).for_each(|(_, index)| index.remove(id));
-        units
-    }
-
-    fn units_of(&self, id: DocumentId) -> usize {
-        let values = self.document(id).values().iter();
-        let items = values.map(|it| 2 + it.numbers().len() + it.terms().map_or(0, |it| it.size()));
-        LOOKUP * (2 + items.sum::<usize>())
-    }
-
     /// A key's expiry was set or removed.
     pub(crate) fn set_deadline(&mut self, key: &[u8], deadline: Option<u64>) {
         if let Some(id) = (self.definition.covers(key).then(|| self.find(key))).flatten() {
@@ -174,9 +118,11 @@ impl SearchIndex {
         }
     }
 
-    /// Defragmentation has come to a key. While a query holds a clone, nothing moves.
+    /// Defragmentation has come to a key. While a query holds a clone, nothing moves; nor does a large document.
     pub(crate) fn defrag_key(&mut self, key: &[u8], mover: &mut Mover<'_>) {
-        if let Some((id, contents)) = self.find(key).zip(Rc::get_mut(&mut self.contents)) {
+        if let Some((id, contents)) =
+            (self.find(key).filter(|id| !self.is_large(*id))).zip(Rc::get_mut(&mut self.contents))
+        {
             contents.defrag(id, mover);
         }
     }

@@ -2,6 +2,7 @@
 
 use core::ops::RangeInclusive;
 
+use reprise_keyspace::data::pace::{LOOKUP, Pace};
 use reprise_value::mover::Mover;
 use reprise_value::ordered_map::OrderedMap;
 
@@ -27,15 +28,23 @@ impl Numbers {
             .map_while(move |(&(number, document), ())| (number <= end).then_some(document))
     }
 
-    pub(super) fn replace(&mut self, document: DocumentId, old: &[f64], new: &[f64]) {
+    pub(super) async fn replace(
+        &mut self,
+        document: DocumentId,
+        old: &[f64],
+        new: &[f64],
+        pace: &mut Pace,
+    ) {
         if old == new {
             return;
         }
         for number in old {
             self.0.remove(&(ordered(*number), document));
+            pace.spend(LOOKUP).await;
         }
         for number in new {
             self.0.insert((ordered(*number), document), ());
+            pace.spend(LOOKUP).await;
         }
     }
 

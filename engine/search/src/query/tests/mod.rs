@@ -32,7 +32,11 @@ fn index_of(schema: &str, documents: &[&str]) -> SearchIndex {
     let mut index = SearchIndex::new(Rc::new(definition), (1, 2));
     for (at, document) in documents.iter().enumerate() {
         let items = Vec::from_iter(document.split('|').map(str::as_bytes));
-        index.put(format!("{at}").as_bytes(), &hash(items.as_chunks().0), None);
+        index.write(
+            format!("{at}").as_bytes(),
+            Some(&hash(items.as_chunks().0)),
+            None,
+        );
     }
     index
 }
@@ -339,18 +343,20 @@ fn a_fuzzy_term_finds_all_near_words_without_a_look_at_each() {
 }
 
 #[test]
-fn a_key_with_too_much_text_is_left_out_as_a_failure() {
-    let half = "x".repeat(2 << 20);
-    let index = index_of(
-        SCHEMA,
-        &[
-            &format!("a|{half}|t|{half}"),
-            &format!("a|{half}|other|{half}"),
-        ],
-    );
-    assert_eq!(keys(&index, "*", ""), [1]);
-    let (reason, key) = index.failures().last.as_ref().unwrap();
-    assert!(reason.contains("4 MiB") && key == b"0");
+fn a_large_key_is_indexed_in_steps_while_the_index_stays_as_it_was() {
+    let mut index = index_of(SCHEMA, &["a|w1"]);
+    let text = String::from_iter((0..9000).map(|n| format!("w{} {} ", n % 3000, ".".repeat(120))));
+    let object = hash(&[[b"a", text.as_bytes()], [b"v", b"ab"]]);
+    assert_eq!(index.write_small(b"1", Some(&object), None), None);
+    let mut work =
+        core::pin::pin!(index.write_large((b"1"[..].into(), Some(object.clone()), None), 4000));
+    let (steps, written) = (0..).find_map(|n| Some((n, step(work.as_mut())?))).unwrap();
+    assert!(steps > 200, "{steps}");
+    assert_eq!(keys(&index, "w1", ""), [0]);
+    index.finish(b"1", written);
+    index.invariants();
+    assert_eq!(scores(&index, "w1", "SCORER DISMAX"), [(0, 1.0), (1, 3.0)]);
+    assert_eq!(keys(&index, "-ismissing(@v)", "DIALECT 2"), [1]);
 }
 
 #[test]
@@ -373,7 +379,7 @@ fn a_hash_is_gone_when_its_last_field_has_expired() {
     let mut object = hash(&Vec::from_iter(names.iter().map(|name| [&name[..], b"x"])));
     let hash = Hash::of_mut(&mut object).unwrap();
     (names.iter()).for_each(|name| hash.set_time(name, Some(u64::from_be_bytes(*name)), (1, 2)));
-    index.put(b"0", &object, None);
+    index.write(b"0", Some(&object), None);
     let hits = |now| scores_in(&View::new(index.clone(), Scope::default(), now), "*", "").len();
     assert_eq!([500, 501].map(hits), [1, 0]);
 }

@@ -225,7 +225,7 @@ impl Document {
         {
             hash.set_time(field.as_bytes(), Some(1), (1, 2));
         }
-        index.put(key.to_string().as_bytes(), &object, self.deadline);
+        index.write(key.to_string().as_bytes(), Some(&object), self.deadline);
     }
 
     /// Without what has expired.
@@ -294,7 +294,7 @@ fn queries_agree_with_a_scan_and_a_clone_stays_as_it_was() {
                 let key = dice.below(keys);
                 if dice.below(8) < removed_of_8 {
                     documents.remove(&key);
-                    index.remove(key.to_string().as_bytes());
+                    index.write(key.to_string().as_bytes(), None, None);
                     continue;
                 }
                 let mut new = dice.document(expires);
@@ -311,7 +311,7 @@ fn queries_agree_with_a_scan_and_a_clone_stays_as_it_was() {
             assert!(index.memory() == memory && mover.hits >= 2 * documents.len() as u64);
         }
         compare(index.clone(), &documents, dice);
-        (documents.keys()).for_each(|key| _ = index.remove(key.to_string().as_bytes()));
+        (documents.keys()).for_each(|key| index.write(key.to_string().as_bytes(), None, None));
         assert_eq!(index.memory(), empty_index().memory());
     }
 }

@@ -155,6 +155,39 @@ fn only_queries_wait_for_an_index_that_is_being_built() {
 }
 
 #[test]
+fn a_large_key_is_indexed_in_steps_and_only_queries_wait() {
+    let node = &mut server("long-command-step 1000");
+    talk(node, "FT.CREATE i SCHEMA t TEXT SORTABLE\nHSET old t last");
+    node.join(1);
+    node.hold = true;
+    let text = format!("word{} ", ".".repeat(2000)).repeat(2200);
+    assert_eq!(node.run(&format!("HSET large t '{text} last'")), ":1");
+    talk(node, "FT.INFO i => … indexing 1 ");
+    assert_eq!(
+        node.send(1, "FT.SEARCH i last NOCONTENT SCORER DOCSCORE"),
+        ""
+    );
+    for change in [
+        "HSET new t last",
+        "DEL old",
+        "EXPIRE new 99",
+        "FT.SYNUPDATE i 1 a b",
+    ] {
+        node.turn();
+        talk(node, change);
+    }
+    assert_eq!(node.heard(1), "");
+    node.hold = false;
+    node.settle();
+    assert_eq!(plain(&node.heard(1)), "2 new large");
+    // A transaction cannot wait.
+    talk(
+        node,
+        "MULTI\nDEL large\nFT.SEARCH i last NOCONTENT\nEXEC => 1 1 new",
+    );
+}
+
+#[test]
 fn keys_are_deleted_in_steps_and_only_by_who_may() {
     let node = &mut filled("long-command-step 1000\nappendonly yes", 500);
     talk(
