@@ -6,6 +6,8 @@ pub(crate) const WRITES: &[&str] = &[
     "(FT.ALTER|FT._ALTERIFNX) ix0 SCHEMA ADD m<3..9> (TEXT|TAG SORTABLE)",
     "((FT.DROPINDEX|FT._DROPINDEXIFX) ix<0..2> (DD||||)|(FT.DROP|FT._DROPIFX) ix<0..9> (KEEPDOCS|))",
     "((FT.ALIASADD|FT._ALIASADDIFNX|FT.ALIASUPDATE) alias<0..1> ix<0..2>|(FT.ALIASDEL|FT._ALIASDELIFX) alias<0..1>)",
+    "FT.ADD ix<0..2> @h (1|0.5) (REPLACE|REPLACE PARTIAL|) (LANGUAGE german|) FIELDS m0 v<0..3>",
+    "FT.DEL ix<0..2> @h",
     "FT.SUGADD @U (word|Word|other)<0..30> $float (INCR|) (PAYLOAD $value|)",
     "FT.SUGDEL @U (word|Word|other)<0..30>",
     "FT.SYNUPDATE ix<0..2> g<0..1> v<0..3> v<0..3>",
@@ -18,5 +20,6 @@ pub(crate) const READS: &[&str] = &[
     "(FT.INFO ix<0..2>|FT._LIST)",
     r"FT.AGGREGATE ix<0..2> * LOAD 1 m1 GROUPBY 1 \@m1 REDUCE COUNT 0 (WITHCURSOR COUNT 1 MAXIDLE 100|)",
     "(FT.TAGVALS ix<0..2> m1|FT.SPELLCHECK ix<0..2> v9)",
+    "(FT.GET ix<0..2> @h|FT.MGET ix<0..2> @h @h)",
     "FT.SUGGET @U (w|word1|ot) (FUZZY|) (WITHSCORES|) (MAX <1..50>|)",
 ];

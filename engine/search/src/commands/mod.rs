@@ -2,6 +2,7 @@
 
 mod config;
 pub(crate) mod create;
+mod documents;
 mod explain;
 mod info;
 mod profile;

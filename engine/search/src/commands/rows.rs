@@ -1,11 +1,11 @@
 //! The commands: name, arity, flags, ACL categories, keys, tips and handler; then their documentation.
 
-use reprise_keyspace::command_spec::at;
 use reprise_keyspace::command_spec::key::{ACCESS, DELETE, INSERT, RO, RW, UPDATE};
+use reprise_keyspace::command_spec::{at, span};
 use reprise_keyspace::module::ModuleCommand;
 use reprise_keyspace::module_commands;
 
-use super::{config, create, explain, info, profile, search, sync, tagvals};
+use super::{config, create, documents, explain, info, profile, search, sync, tagvals};
 use crate::spelling::{self, dictionaries};
 use crate::{aggregate, suggest, synonyms};
 
@@ -34,6 +34,9 @@ pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
     "ft._sync" -2 [WRITE ADMIN NOSCRIPT] [WRITE ADMIN DANGEROUS SLOW "search"] [] [BOUND_TO_NODE READS_ALL_KEYS WRITES_ALL_KEYS] sync::sync
         => "FT._SYNC" "8.8.0" "O(N) with N definitions." "Gives a node of a cluster the definitions of another. Of Reprise."
         "action [argument [argument ...]]";
+    "ft.add" -5 [WRITE DENYOOM] [WRITE "search"] [at(2, RW | ACCESS | INSERT | UPDATE)] [] documents::add
+        => "FT.ADD" "1.0.0" "O(N) with N fields." "Writes a hash for an index."
+        "index=string key score=double [NOSAVE] [REPLACE] [PARTIAL] [NOCREATE] [LANGUAGE language] [PAYLOAD payload] [IF condition] FIELDS field value [field value ...]" deprecated "2.0.0" "`HSET`";
     "ft.aggregate" -3 [READONLY] [READ FAST "search"] [] [QUERY] aggregate::aggregate
         => "FT.AGGREGATE" "1.1.0" "O(N log M) with N hits, and M groups or sorted rows." "Computes, filters, groups and sorts the hits of a query."
         "index=string query [VERBATIM] [SCORER scorer] [ADDSCORES] [load: LOAD count field [field ...]] [groupby: GROUPBY count [property [property ...]] [reduce: REDUCE function count [argument [argument ...]] [AS name]]] [sortby: SORTBY count property [property ...] [MAX num=integer]] [apply: APPLY expression AS name] [FILTER filter] [limit: LIMIT offset=integer num=integer] [cursor: WITHCURSOR [COUNT read-size=integer] [MAXIDLE idle-time=integer]] [params: PARAMS count name value [name value ...]] [TIMEOUT timeout=integer] [DIALECT dialect=integer]";
@@ -61,6 +64,9 @@ pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
     "ft.cursor" -4 [READONLY] [READ "search"] [] [SCOPED] aggregate::cursor
         => "FT.CURSOR" "1.1.0" "O(N) with N rows read." "Reads the next rows of an aggregation, or closes its cursor."
         "<action: READ | DEL | GC> index=string cursor-id=integer [COUNT read-size=integer]";
+    "ft.del" -3 [WRITE] [WRITE "search"] [at(2, RW | DELETE)] [] documents::delete
+        => "FT.DEL" "1.0.0" "O(1)" "Deletes a key of an index."
+        "index=string key [DD]" deprecated "2.0.0" "`DEL`";
     "ft.dictadd" -3 [WRITE DENYOOM] [WRITE "search"] [] [DEFINES] dictionaries::add
         => "FT.DICTADD" "1.4.0" "O(log N) for each word, with N words in the dictionary." "Adds words to a dictionary for FT.SPELLCHECK."
         "dict term [term ...]";
@@ -82,12 +88,18 @@ pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
     "ft.explaincli" -3 [READONLY] [READ "search"] [] [SCOPED] explain::explain_cli
         => "FT.EXPLAINCLI" "1.0.0" "O(N) with N the length of the query." "Like FT.EXPLAIN, line by line."
         "index=string query [DIALECT dialect=integer]";
+    "ft.get" 3 [READONLY] [READ "search"] [at(2, RO | ACCESS)] [] documents::get
+        => "FT.GET" "1.0.0" "O(N) with N fields." "Reads a key of an index."
+        "index=string key" deprecated "2.0.0" "`HGETALL`";
     "ft.hybrid" -4 [READONLY] [READ "search"] [] [QUERY] aggregate::hybrid::hybrid
         => "FT.HYBRID" "8.4.0" "O(N + M) with N the work of the query, and M that of the search for the vector." "Ranks documents by a query and by a vector together."
         "index=string <search: SEARCH query [SCORER scorer] [YIELD_SCORE_AS name]> <vsim: VSIM field vector [knn: KNN count K k=integer [EF_RUNTIME ef-runtime=integer]] [range: RANGE count RADIUS radius=double [EPSILON epsilon=double]] [FILTER query] [YIELD_SCORE_AS name]> [combine: COMBINE <method: RRF | LINEAR> count [CONSTANT constant=double] [ALPHA alpha=double] [BETA beta=double] [WINDOW window=integer] [YIELD_SCORE_AS name]] [load: LOAD count field [field ...]] [groupby: GROUPBY count [property [property ...]] [reduce: REDUCE function count [argument [argument ...]] [AS name]]] [sortby: SORTBY count property [property ...] [MAX num=integer]] [apply: APPLY expression AS name] [FILTER filter] [limit: LIMIT offset=integer num=integer] [params: PARAMS count name value [name value ...]] [TIMEOUT timeout=integer]";
     "ft.info" 2 [READONLY] [READ "search"] [] [QUERY] info::info
         => "FT.INFO" "1.0.0" "O(1), or O(N) with N documents if some may be hidden." "Describes an index."
         "index=string";
+    "ft.mget" -3 [READONLY] [READ "search"] [span(2, -1, 1, RO | ACCESS)] [] documents::get_many
+        => "FT.MGET" "1.0.0" "O(N) with N fields in all." "Reads keys of an index."
+        "index=string key [key ...]" deprecated "2.0.0" "`HGETALL`";
     "ft.profile" -5 [READONLY] [READ "search"] [] [QUERY] profile::profile
         => "FT.PROFILE" "2.2.0" "O(N) with N the work of the query." "Runs a query, and shows how many documents each of its parts has matched."
         "index=string <kind: SEARCH | AGGREGATE> [LIMITED] QUERY query [option [option ...]]";

@@ -16,7 +16,7 @@ use reprise_value::number::parse_f64;
 use smallvec::SmallVec;
 
 use super::document::Extras;
-use crate::schema::{Definition, Field, FieldKind};
+use crate::schema::{Definition, Field, FieldKind, Special};
 use crate::shape::{Shape, Surface};
 use crate::source::Source;
 use crate::text::Language;
@@ -69,12 +69,8 @@ impl<'a> Extract<'a> {
                     .map_or(Refusal::TooLarge, |_| Refusal::Unfit(at, reason))
             })
         });
-        let [language, score, payload] = [
-            &definition.language_field,
-            &definition.score_field,
-            &definition.payload_field,
-        ]
-        .map(|locator| source.get(locator.as_ref()?));
+        let [language, score, payload] =
+            Special::ALL.map(|it| definition.special_value(it, source));
         let score =
             (score.and_then(|text| parse_f64(&text))).filter(|score| (*score as f32).is_finite());
         let mut extras = Extras {

@@ -42,6 +42,18 @@ impl KeyType {
     }
 }
 
+/// What a key may say about itself, in a field that is not shown.
+#[derive(Clone, Copy)]
+pub(crate) enum Special {
+    Language,
+    Score,
+    Payload,
+}
+
+impl Special {
+    pub(crate) const ALL: [Special; 3] = [Special::Language, Special::Score, Special::Payload];
+}
+
 /// What an index covers and how: all that FT.CREATE, FT.ALTER and FT.SYNUPDATE have said.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Definition {
@@ -97,6 +109,11 @@ impl Definition {
 
     /// Whether the value of a key is of the right type, and satisfies the filter.
     pub(crate) fn accepts(&self, key: &[u8], source: Source<'_>) -> bool {
+        source.key_type() == self.key_type
+            && (self.filter.as_ref()).is_none_or(|it| self.satisfies(it, key, source))
+    }
+
+    pub(crate) fn satisfies(&self, filter: &KeyFilter, key: &[u8], source: Source<'_>) -> bool {
         let field = |name: &[u8]| {
             let value = Value::or_missing(source.get(&self.locator(name)));
             let is_numeric = self
@@ -104,8 +121,36 @@ impl Definition {
                 .is_some_and(|it| it.kind == FieldKind::Numeric);
             (value.to_number().filter(|_| is_numeric)).map_or(value, Value::Number)
         };
-        source.key_type() == self.key_type
-            && (self.filter.as_ref()).is_none_or(|it| it.accepts(key, &field))
+        filter.accepts(key, &field)
+    }
+
+    fn special_locator(&self, which: Special) -> Option<&Locator> {
+        match which {
+            Special::Language => self.language_field.as_ref(),
+            Special::Score => self.score_field.as_ref(),
+            Special::Payload => self.payload_field.as_ref(),
+        }
+    }
+
+    /// Its field in a hash. Unless the index names one, that is the one which FT.ADD writes.
+    pub(crate) fn special_name(&self, which: Special) -> &[u8] {
+        match (self.special_locator(which), which) {
+            (Some(locator), _) => &locator.text,
+            (None, Special::Language) => b"__language",
+            (None, Special::Score) => b"__score",
+            (None, Special::Payload) => b"__payload",
+        }
+    }
+
+    pub(crate) fn is_special(&self, name: &[u8]) -> bool {
+        Special::ALL.iter().any(|it| self.special_name(*it) == name)
+    }
+
+    pub(crate) fn special_value(&self, which: Special, source: Source<'_>) -> Option<Vec<u8>> {
+        match source {
+            Source::Hash(hash) => Some(hash.get(self.special_name(which))?.text().to_vec()),
+            Source::Json(_) => source.get(self.special_locator(which)?),
+        }
     }
 
     /// Where the value is that a client asks for by the name of a field, by a field of the hash, or by a path.

@@ -139,17 +139,12 @@ impl Content {
         let Some(source) = source.filter(|_| self.has_rest) else {
             return Ok(fields);
         };
-        let hidden = [
-            &definition.language_field,
-            &definition.score_field,
-            &definition.payload_field,
-        ];
-        let distances = (self.columns.iter()).filter(|it| matches!(it.1, Column::Distance(_)));
-        let hidden =
-            (hidden.into_iter().flatten().map(|it| &it.text)).chain(distances.map(|it| &it.0));
+        let is_distance = |name: &[u8]| {
+            (self.columns.iter()).any(|it| matches!(it.1, Column::Distance(_)) && *it.0 == *name)
+        };
         let columns = fields.len();
         for (name, value) in source.load_all(self.dialect, pace).await {
-            if hidden.clone().any(|it| **it == *name) {
+            if definition.is_special(&name) || is_distance(&name) {
                 continue;
             }
             let value = Some(self.marked(&name, value, (definition, terms), pace).await?);

@@ -49,6 +49,35 @@ fn an_index_follows_every_way_in_which_a_key_changes() {
 }
 
 #[test]
+fn the_old_commands_on_documents_work_on_hashes() {
+    let node = &mut server("appendonly yes\nappendfsync always");
+    let found = "FT.SEARCH i haus LANGUAGE german SCORER DOCSCORE WITHSCORES WITHPAYLOADS";
+    talk(
+        node,
+        &format!(
+            "FT.CREATE i PREFIX 1 d SCHEMA t TEXT n NUMERIC
+             FT.ADD i d1 1 FIELDS t old n 1 => OK
+             FT.ADD i d1 1 FIELDS t other => …Document already exists
+             FT.ADD i d2 1 REPLACE NOCREATE FIELDS t other => …Document does not exist
+             FT.ADD i d1 1 REPLACE IF @n>1 FIELDS t other => NOADD
+             FT.ADD i d1 1 REPLACE PARTIAL IF @n==1 FIELDS t new => OK
+             FT.ADD i other 1 FIELDS t new => OK
+             FT.MGET i d1 d2 other => t new n 1 nil nil
+             FT.ADD i d1 0.5 REPLACE LANGUAGE german PAYLOAD p FIELDS t Hauses => OK
+             FT.GET i d1 => t Hauses
+             {found} => 1 d1 0.5 p t Hauses
+             FT.DEL i other DD => 1
+             FT.DEL i other => 0
+             FT.ADD i d3 2 FIELDS t x => …Score must be
+             FT.ADD i d3 1 FIELDS t => …FIELD VALUE pairs
+             DEBUG LOADAOF
+             KEYS * => d1
+             {found} => 1 d1 0.5 p t Hauses"
+        ),
+    );
+}
+
+#[test]
 fn indexes_belong_to_their_database() {
     talk(
         &mut server(""),
