@@ -5,11 +5,12 @@ mod options;
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
+use alloc::format;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use reprise_base::resp::Output;
+use reprise_base::resp::{Output, ReplyFramer};
 use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
@@ -23,7 +24,7 @@ use super::pipeline::{Pipeline, Settings};
 use super::plan::Plan;
 use super::rows::{Rows, set_measures};
 use crate::catalog;
-use crate::expression::Value;
+use crate::expression::{Value, number_text};
 use crate::query::{Match, Query, Request, View, key_order};
 use crate::vector::VectorOptions;
 use crate::words::Words;
@@ -76,6 +77,8 @@ pub(super) struct Hybrid {
     /// This many hits of each query count.
     window: usize,
     plan: Plan,
+    /// With EXPLAINSCORE, the slot that explains first the score of the text, and then the fused one.
+    explanation: Option<usize>,
     settings: Settings,
     allowance: Allowance,
     timeout_ms: Option<u64>,
@@ -93,6 +96,8 @@ enum Fusion {
 struct Fused {
     /// The score of the text, the similarity of the vector, and both fused; the measures have this order.
     scores: [Option<f64>; 3],
+    /// In each list that has it, its rank and what that adds to the fused score.
+    shares: [Option<(u32, f64)>; 2],
     row: Row,
 }
 
@@ -157,10 +162,15 @@ impl Hybrid {
             );
             lists[at] = Candidates::new(hits.norm, &self.allowance);
             for hit in &matches[..most] {
-                let (key, row) = (
+                let (key, mut row) = (
                     Rc::clone(view.index.key(hit.document)),
                     rows.next(&self.allowance, pace).await?,
                 );
+                if let Some(slot) = self.explanation.filter(|_| at == 0) {
+                    row[slot] = Box::pin(view.explain_score(query, &terms, *hit, pace))
+                        .await
+                        .into();
+                }
                 lists[at].add(Candidate {
                     key,
                     score: hit.score,
@@ -205,9 +215,10 @@ impl Hybrid {
                 };
                 let fused = by_key.entry(hit.key).or_insert(Fused {
                     scores: [None; 3],
+                    shares: [None; 2],
                     row: hit.row,
                 });
-                fused.scores[at] = Some(score);
+                (fused.scores[at], fused.shares[at]) = (Some(score), Some((rank, share)));
                 *fused.scores[FUSED].get_or_insert(0.0) += share;
                 pace.spend(2 * LOOKUP).await;
             }
@@ -227,6 +238,52 @@ impl Hybrid {
         all
     }
 
+    /// The fused score and its explanation, in RESP. `of_text` is that of the text's score.
+    fn explain(&self, hit: &Fused, of_text: &Value) -> Vec<u8> {
+        let (mut out, window, score) = (
+            Output::default(),
+            self.window,
+            hit.scores[FUSED].unwrap_or(0.0),
+        );
+        let method = match self.fusion {
+            Fusion::ReciprocalRank(constant) => {
+                format!("RRF: window={window}, constant={constant:.2}")
+            }
+            Fusion::Linear([alpha, beta]) => {
+                format!("LINEAR: alpha={alpha:.4}, beta={beta:.4}, window={window}")
+            }
+        };
+        let branch = |at: usize, name| match hit.shares[at].zip(hit.scores[at]) {
+            Some(((rank, share), score)) => {
+                format!("{name}: rank {rank}, score {score:.4}, contribution {share:.4}")
+            }
+            None => format!("{name}: <no match>"),
+        };
+        out.array(2);
+        out.bulk(&number_text(score));
+        out.array(2);
+        out.bulk(format!("Hybrid score {score:.4} ({method})").as_bytes());
+        out.array(2);
+        // It may come from another node.
+        let of_text = (of_text.to_text())
+            .filter(|it| ReplyFramer::default().frame(it).ok() == Some(Some(it.len())));
+        if of_text.is_some() {
+            out.array(2);
+        }
+        out.bulk(branch(0, "text").as_bytes());
+        if let Some(of_text) = of_text {
+            out.array(1);
+            out.raw(&of_text);
+        }
+        let kind = self
+            .vector
+            .nearest
+            .as_ref()
+            .map_or("vector (RANGE)", |_| "vector (KNN)");
+        out.bulk(branch(1, kind).as_bytes());
+        out.take_back(0)
+    }
+
     /// `took_ms` is the time of the searches.
     async fn reply(
         &self,
@@ -240,6 +297,10 @@ impl Hybrid {
             set_measures(&self.plan.origins, &mut hit.row, |number| {
                 hit.scores[number.min(FUSED)]
             });
+            if let Some(slot) = self.explanation {
+                hit.row[slot] = self.explain(&hit, &hit.row[slot]).into();
+                pace.spend(8 * LOOKUP).await;
+            }
             pace.spend(2 + hit.row.len()).await;
             pipeline.add(hit.row, pace).await?;
         }

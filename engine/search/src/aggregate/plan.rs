@@ -94,6 +94,8 @@ enum Shown {
     UnlessMissing,
     /// The column has a map, whose names and values are shown instead, unless other columns have those names.
     Spread,
+    /// The column has a text that is a whole reply.
+    AsReply,
 }
 
 /// The names and values that these columns show of a row.
@@ -105,6 +107,9 @@ pub(crate) fn shown_values<'a>(
 }
 
 impl Column {
+    pub(crate) fn is_reply(&self) -> bool {
+        self.shown == Shown::AsReply
+    }
     /// The names and values that it shows of a row, as one of `all`.
     pub(crate) fn shown_values<'a>(
         &'a self,
@@ -160,6 +165,19 @@ impl Plan {
             planner.add(clause, &clauses.0[at + 1..])?;
         }
         Ok(planner.plan)
+    }
+
+    /// Adds a column whose texts are whole replies, and returns its slot. The plan must have no GROUPBY.
+    pub(crate) fn add_reply_column(&mut self, name: &[u8]) -> usize {
+        let slot = self.origins.len();
+        self.origins.push(Origin::Computed);
+        self.columns.push(Column {
+            name: Value::text(name),
+            slot,
+            shown: Shown::AsReply,
+            is_exact: false,
+        });
+        slot
     }
 
     /// What the names of the columns add to each row of a reply.

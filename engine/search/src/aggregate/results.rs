@@ -84,14 +84,19 @@ impl Results {
         out.map(count);
         let pairs = (self.columns.iter()).flat_map(|it| {
             it.shown_values(&self.columns, &row)
-                .map(move |pair| (pair, it.is_exact))
+                .map(move |pair| (pair, it))
         });
-        for ((name, value), is_exact) in pairs {
-            for value in [name].into_iter().chain(value.walk()) {
+        for ((name, whole), column) in pairs {
+            for value in [name].into_iter().chain(whole.walk()) {
                 let start = out.position();
                 match value {
-                    Value::Number(number) if is_exact => out.bulk(&exact_number_text(*number)),
+                    Value::Number(number) if column.is_exact => {
+                        out.bulk(&exact_number_text(*number))
+                    }
                     Value::Number(number) => out.bulk(&number_text(*number)),
+                    Value::Text(text) if column.is_reply() && core::ptr::eq(value, whole) => {
+                        out.raw(text)
+                    }
                     Value::Text(text) => out.bulk(text),
                     Value::List(list) if list.is_map => out.map(list.items.len() / 2),
                     Value::List(list) => out.array(list.items.len()),

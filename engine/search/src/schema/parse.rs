@@ -115,6 +115,8 @@ impl Definition {
                     return Err(bad_arguments("INDEXALL", "Expected ENABLE or DISABLE"));
                 }
             }
+            // Redis has long ignored these.
+            b"NOSCOREIDX" | b"ASYNC" => {}
             b"SKIPINITIALSCAN" => self.skips_initial_scan = true,
             b"NOFREQS" => self.no_frequencies = true,
             b"NOOFFSETS" => self.no_offsets = true,

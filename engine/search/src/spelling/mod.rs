@@ -79,6 +79,8 @@ struct Check {
     /// The words of the query, each once, with the fields in which it is looked for.
     words: Vec<(Word, TextFields)>,
     distance: usize,
+    /// FULLSCOREINFO: the reply has the number of all documents, and scores are not divided by it.
+    shows_counts: bool,
     included: Vec<Dictionary>,
     excluded: Vec<Dictionary>,
     timeout_ms: Option<u64>,
@@ -115,8 +117,11 @@ impl Check {
         );
         let (words, mut distance, mut included, mut excluded) =
             (&mut Words(&args[3..]), 1, Vec::new(), Vec::new());
+        let mut shows_counts = false;
         while !words.is_empty() {
-            if words.take("DISTANCE") {
+            if words.take("FULLSCOREINFO") {
+                shows_counts = true;
+            } else if words.take("DISTANCE") {
                 let valid = words
                     .count("DISTANCE")
                     .ok()
@@ -159,6 +164,7 @@ impl Check {
             query,
             words,
             distance,
+            shows_counts,
             included,
             excluded,
             timeout_ms: request.timeout_ms,
@@ -261,7 +267,11 @@ impl Check {
             }
             entries.bulk(&self.words[at].0);
             entries.array(len);
-            let all = self.found.documents.max(1) as f64;
+            let all = if self.shows_counts {
+                1.0
+            } else {
+                self.found.documents.max(1) as f64
+            };
             let write = |out: &mut Output, (Reverse(documents), word): (_, Word)| {
                 suggestion(out, &word, documents as f64 / all)
             };
@@ -269,12 +279,19 @@ impl Check {
                 .await;
             count += 1;
         }
+        match out.resp3 {
+            true => out.map(1 + usize::from(self.shows_counts)),
+            false => out.array(count + usize::from(self.shows_counts)),
+        }
+        if self.shows_counts {
+            if out.resp3 {
+                out.simple("total_docs");
+            }
+            out.int(self.found.documents as i64);
+        }
         if out.resp3 {
-            out.map(1);
             out.simple("results");
             out.map(count);
-        } else {
-            out.array(count);
         }
         out.append(entries);
         Ok(())

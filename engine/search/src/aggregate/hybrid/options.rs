@@ -1,10 +1,10 @@
 //! The words of FT.HYBRID.
 //!
 //! ```text
-//! SEARCH query [SCORER name] [YIELD_SCORE_AS name]
+//! [2] SEARCH query [SCORER name] [YIELD_SCORE_AS name]
 //! VSIM @field $vector [KNN count K k … | RANGE count RADIUS radius …] [FILTER [count] query …] [YIELD_SCORE_AS name]
-//! [COMBINE RRF count [CONSTANT number] … | COMBINE LINEAR count [ALPHA weight BETA weight] …]
-//! steps and options as in FT.AGGREGATE
+//! COMBINE RRF count [CONSTANT number] … | COMBINE LINEAR count [ALPHA weight BETA weight] …,
+//! EXPLAINSCORE, and the steps and options of FT.AGGREGATE, in any order
 //! ```
 
 use alloc::boxed::Box;
@@ -51,26 +51,28 @@ impl Hybrid {
         definition: &Definition,
     ) -> Result<Hybrid, CommandError> {
         let mut names = Names::default();
+        if words.peek().and_then(parse_i64).is_some() && !words.take("2") {
+            return Err(CommandError::fixed(
+                "SEARCH_PARSE_ARGS FT.HYBRID currently supports only two subqueries",
+            ));
+        }
         if !words.take("SEARCH") {
             return Err(CommandError::fixed("SEARCH keyword is required"));
         }
         (request.text, request.dialect) = (words.value("SEARCH")?, request.dialect.max(2));
         while take_name(words, &mut names[0])? || request.take_option(words)? {}
         let similarity = Similarity::parse(words, &mut names[1])?;
-        let (fusion, window) = combination(words, &mut names[FUSED])?;
-        let mut clauses = Clauses::default();
+        let (mut clauses, mut combined, mut explains) = (Clauses::default(), None, false);
         while !words.is_empty() {
-            if let Some(option) = ["WITHCURSOR", "EXPLAINSCORE"]
-                .into_iter()
-                .find(|it| words.take(it))
-            {
-                return Err(quoting(
-                    "",
-                    option.as_bytes(),
-                    " is not supported in FT.HYBRID",
+            if words.take("WITHCURSOR") {
+                return Err(CommandError::fixed(
+                    "SEARCH_PARSE_ARGS WITHCURSOR is not supported in FT.HYBRID",
                 ));
-            }
-            if words.take("LOAD") {
+            } else if combined.is_none() && words.take("COMBINE") {
+                combined = Some(combination(words, &mut names[FUSED])?);
+            } else if words.take("EXPLAINSCORE") {
+                explains = true;
+            } else if words.take("LOAD") {
                 clauses.add(load(words, true)?)?;
             // Any order will do for NOSORT.
             } else if !(words.take("NOSORT")
@@ -80,17 +82,26 @@ impl Hybrid {
                 return Err(words.unknown());
             }
         }
+        let (fusion, window) =
+            combined.unwrap_or((Fusion::ReciprocalRank(DEFAULT_CONSTANT), DEFAULT_WINDOW));
+        if explains && clauses.0.iter().any(|it| matches!(it, Clause::GroupBy(..))) {
+            return Err(CommandError::fixed(
+                "SEARCH_PARSE_ARGS EXPLAINSCORE is not supported with GROUPBY",
+            ));
+        }
         let mut text = text_query(&request, definition)?;
         text.root.unscore_tags();
         text.scorer = Some(request.scorer.unwrap_or(request.default_scorer));
         let (vector, vector_options) = similarity.query(&request, definition, window)?;
+        let mut plan = plan(clauses, names, &request, definition)?;
         Ok(Hybrid {
+            explanation: explains.then(|| plan.add_reply_column(b"score")),
             text,
             vector,
             vector_options,
             fusion,
             window,
-            plan: plan(clauses, names, &request, definition)?,
+            plan,
             settings: Settings::UNLIMITED,
             allowance: Default::default(),
             timeout_ms: request.timeout_ms,
@@ -165,15 +176,13 @@ fn number(words: &mut Words<'_>, option: &str, least: f64) -> Result<f64, Comman
     number.ok_or_else(|| bad_arguments(option, OUT_OF_BOUNDS))
 }
 
-/// COMBINE: the fusion and the window.
+/// What follows COMBINE: the fusion and the window.
 fn combination<'a>(
     words: &mut Words<'a>,
     name: &mut Option<&'a [u8]>,
 ) -> Result<(Fusion, usize), CommandError> {
     let (mut constant, mut weights, mut window) = (DEFAULT_CONSTANT, [None; 2], DEFAULT_WINDOW);
-    if !words.take("COMBINE") {
-        return Ok((Fusion::ReciprocalRank(constant), window));
-    }
+
     let method = words.value("COMBINE")?;
     let is_linear = is(method, "LINEAR");
     if !is_linear && !is(method, "RRF") {

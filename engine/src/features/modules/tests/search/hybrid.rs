@@ -40,6 +40,21 @@ fn steps_follow_the_fusion() {
 }
 
 #[test]
+fn the_newer_forms_are_understood() {
+    talk(
+        &mut shop(),
+        "FT.HYBRID i 2 SEARCH @kind:{y} YIELD_SCORE_AS t VSIM @v d LIMIT 0 1 COMBINE LINEAR 4 ALPHA 1 BETA 1 => …results t 0 __score 1 __key c warnings
+         FT.HYBRID i SEARCH wine SCORER DOCSCORE VSIM @v d KNN 2 K 1 EXPLAINSCORE => …text: rank 1, score 0.5000, contribution 0.0164 Document's score is 0.50 vector (KNN): <no match>
+         FT.HYBRID i SEARCH wine VSIM @v d KNN 2 K 1 EXPLAINSCORE => …text: <no match> vector (KNN): rank 1, score 1.0000
+         FT.HYBRID i 3 SEARCH red VSIM @v d => …only two subqueries
+         FT.HYBRID i SEARCH red VSIM @v d EXPLAINSCORE GROUPBY 1 @kind => …not supported with GROUPBY
+         FT.HYBRID i SEARCH red VSIM @v d LOAD 1 name => …requires '@' prefix
+         FT.SPELLCHECK i rad FULLSCOREINFO => 4 TERM rad 2 red
+         FT.CREATE j NOSCOREIDX LANGUAGE tagalog SCHEMA name TEXT => OK",
+    );
+}
+
+#[test]
 fn mistakes_are_named() {
     talk(
         &mut shop(),
@@ -51,7 +66,7 @@ fn mistakes_are_named() {
          FT.HYBRID i SEARCH red VSIM @v d COMBINE RRF 2 WINDOW 0 => -Bad arguments for WINDOW…
          FT.HYBRID i SEARCH red YIELD_SCORE_AS s VSIM @v d COMBINE RRF 2 YIELD_SCORE_AS s => -Property `s` specified more than once
          FT.HYBRID i SEARCH '*=>[KNN 1 @v $v]' VSIM @v $v PARAMS 2 v d => -Vector expressions are not allowed…
-         FT.HYBRID i SEARCH red VSIM @v d WITHCURSOR => -WITHCURSOR is not supported…",
+         FT.HYBRID i SEARCH red VSIM @v d WITHCURSOR => -SEARCH_PARSE_ARGS WITHCURSOR is not supported…",
     );
 }
 
