@@ -59,9 +59,9 @@ def caches() -> None:
 
 
 def chat_history() -> None:
-    # This class cannot read the RESP3 form of FT.INFO, which it asks for if its index exists.
+    # The second finds the index, and reads its FT.INFO.
     history = RedisChatMessageHistory("table-4", URL, ttl=100)
-    other = RedisChatMessageHistory("table-5", f"{URL}?protocol=2")
+    other = RedisChatMessageHistory("table-5", URL)
     history.add_user_message("Is the soup hot?")
     other.add_user_message("More soup!")
     history.add_ai_message("It is boiling.")

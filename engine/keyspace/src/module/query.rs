@@ -45,6 +45,8 @@ pub type Reply = Pin<Box<dyn Future<Output = Result<Output, CommandError>>>>;
 pub struct Scope {
     /// The name of the client's user, whatever its rights.
     pub user_name: SmallVec<u8, 24>,
+    /// What the client has said with `CLIENT SETINFO LIB-NAME`.
+    pub library: SmallVec<u8, 24>,
     /// In a cluster, the keys that count here.
     share: Option<Rc<Share>>,
     /// The reply is a part for [`Merge`].

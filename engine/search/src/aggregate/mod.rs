@@ -102,6 +102,7 @@ impl Aggregation {
         let request = Request::new(words[0], d.config);
         let (mut aggregation, reading) =
             Aggregation::parse(request, &mut Words(&words[1..]), &definition)?;
+        catalog::note_dialect(d, index, aggregation.query.dialect)?;
         aggregation.settings = Settings::of(d, &aggregation.plan);
         let most = aggregation.settings.results_max;
         if (aggregation.plan.steps.iter())

@@ -65,6 +65,11 @@ pub(crate) fn definition(d: &Data<'_>, name: &[u8]) -> Result<Rc<Definition>, Co
     find(d, name).map(|entry| Rc::clone(entry.definition()))
 }
 
+/// Notes the dialect of a query, for FT.INFO.
+pub(crate) fn note_dialect(d: &Data<'_>, name: &[u8], dialect: u8) -> Outcome {
+    find(d, name).map(|entry| entry.dialects[usize::from(dialect) - 1].set(true))
+}
+
 /// Goes on with the build of an index for about `units` units; returns whether it has all writes. It fails if there is no memory
 /// for that, unless the command can wait for eviction.
 pub(crate) fn build(d: &mut Data<'_>, name: &[u8], units: usize) -> Result<bool, CommandError> {

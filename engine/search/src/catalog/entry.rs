@@ -39,6 +39,8 @@ pub(crate) struct Entry {
     has_linked: bool,
     /// Queries so far.
     pub uses: Cell<u64>,
+    /// For each dialect, whether a query has had it.
+    pub dialects: [Cell<bool>; 4],
     /// While its keys are being deleted: how many were written since the last step of that.
     pub writes_since_deletion: Option<usize>,
     /// When the index was last used in any way, when last written, and when its expiry is looked at; 0 for at once. In
@@ -94,6 +96,7 @@ impl Entry {
             is_queued: false,
             has_linked: false,
             uses: Cell::new(0),
+            dialects: Default::default(),
             writes_since_deletion: None,
             used_ms: Cell::new(0),
             written_ms: None,

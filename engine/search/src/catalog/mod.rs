@@ -23,7 +23,7 @@ use reprise_value::siphash::siphash;
 
 pub use access::info;
 pub(crate) use access::{
-    build, change, definition, due, is_building, is_stalled, of, query, upkeep, with,
+    build, change, definition, due, is_building, is_stalled, note_dialect, of, query, upkeep, with,
 };
 pub(crate) use entry::Entry;
 

@@ -1,14 +1,17 @@
 //! FT.INFO. In a cluster, a shard's part is an array of bulk strings:
 //!
 //! ```text
-//! figures  reason of the last failure  its key  word …     figures: u64 LE each; the words are those of the definition
+//! figures  reason of the last failure  its key  word …     the words are those of the definition
+//! figures  a u64 LE for each; then in RESP, for each field with failures: its number, their count, the last reason and key
 //! ```
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use reprise_base::resp::{Output, RawReply};
+use reprise_base::resp::{Output, RawReply, write_command};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::Pace;
@@ -16,7 +19,8 @@ use reprise_keyspace::module::query::{self, Reply, Scope};
 
 use crate::catalog::{self, Entry, UNKNOWN_INDEX};
 use crate::query::View;
-use crate::schema::{Definition, Field, FieldKind};
+use crate::saved;
+use crate::schema::{Definition, Field, FieldKind, KeyType};
 use crate::vector::InfoValue;
 
 /// All of an index, as a share.
@@ -41,15 +45,29 @@ enum Figure {
     DocumentBytes,
     /// Shards on which its build waits for memory.
     Stalled,
+    /// Shards that have had a query in each dialect.
+    Dialect1,
+    Dialect2,
+    Dialect3,
+    Dialect4,
 }
 
-const FIGURES: usize = Figure::Stalled as usize + 1;
+const FIGURES: usize = Figure::Dialect4 as usize + 1;
+
+const DIALECTS: [Figure; 4] = [
+    Figure::Dialect1,
+    Figure::Dialect2,
+    Figure::Dialect3,
+    Figure::Dialect4,
+];
 
 #[derive(Default)]
 struct Report {
     figures: [u64; FIGURES],
     /// The reason and the key; empty if there is none.
     last_failure: [Vec<u8>; 2],
+    /// By the number of a field: its failures, and the same.
+    of_fields: BTreeMap<usize, (u64, [Vec<u8>; 2])>,
 }
 
 /// `FT.INFO index`. <https://redis.io/commands/ft.info/>
@@ -64,7 +82,7 @@ pub(crate) fn info(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         report.figures[Figure::Documents as usize] = count(&view, pace).await;
         match view.scope.is_part {
             true => report.write_part(view.index.definition(), out),
-            false => report.write(view.index.definition(), cursors, out),
+            false => report.write(view.index.definition(), cursors, &view.scope, out),
         }
         view.end(pace).await;
         Ok(())
@@ -99,12 +117,13 @@ pub(crate) fn merge(
     const INVALID: CommandError = CommandError::fixed("ERR A node's reply is not valid");
     let name = catalog::of(d).and_then(|it| Some(&it.find(args[1])?.name[..]));
     let cursors = Cursors::of(d, name.unwrap_or(args[1]));
+    let scope = Scope::take(d);
     Box::pin(async move {
         let (mut report, mut definition) = (Report::default(), Vec::new());
         for part in &parts {
             definition = report.add_part(part).ok_or(INVALID)?;
         }
-        report.write(&Definition::parse(&definition)?, cursors, &mut out);
+        report.write(&Definition::parse(&definition)?, cursors, &scope, &mut out);
         Ok(out)
     })
 }
@@ -190,6 +209,15 @@ impl Report {
         ] {
             report.figures[figure as usize] = value as u64;
         }
+        for (figure, is_used) in DIALECTS.into_iter().zip(&entry.dialects) {
+            report.figures[figure as usize] = is_used.get().into();
+        }
+        for (field, failures) in &index.failures().of_fields {
+            let (reason, key) = failures.last.clone().unwrap_or_default();
+            report
+                .of_fields
+                .insert(*field, (failures.count, [reason.into(), key]));
+        }
         let last = index.failures().last.clone();
         let of_graph = |why| {
             (
@@ -204,9 +232,19 @@ impl Report {
     }
 
     fn write_part(&self, definition: &Definition, out: &mut Output) {
-        let (figures, words) = (self.figures.map(u64::to_le_bytes), definition.words());
+        let (mut figures, words) = (
+            self.figures.map(u64::to_le_bytes).concat(),
+            definition.words(),
+        );
+        for (field, (count, [reason, key])) in &self.of_fields {
+            let (field, count) = (field.to_string(), count.to_string());
+            write_command(
+                &mut figures,
+                &[field.as_bytes(), count.as_bytes(), reason, key],
+            );
+        }
         out.array(3 + words.len());
-        out.bulk(figures.as_flattened());
+        out.bulk(&figures);
         (self.last_failure.iter().chain(&words)).for_each(|word| out.bulk(word));
     }
 
@@ -220,23 +258,47 @@ impl Report {
         for (sum, figure) in self.figures.iter_mut().zip(figures.as_chunks().0) {
             *sum = sum.saturating_add(u64::from_le_bytes(*figure));
         }
+        for words in saved::split(
+            figures
+                .get(FIGURES * size_of::<u64>()..)
+                .unwrap_or_default(),
+        )? {
+            let [field, count, reason, key] = words[..] else {
+                return None;
+            };
+            let (sum, last) = self.of_fields.entry(saved::number(field)?).or_default();
+            *sum = sum.saturating_add(saved::number(count)? as u64);
+            *last = [reason, key].map(Vec::from);
+        }
         if !reason.is_empty() {
             self.last_failure = [reason.to_vec(), key.to_vec()];
         }
         Some(definition.to_vec())
     }
 
-    fn write(&self, definition: &Definition, cursors: Cursors, out: &mut Output) {
+    fn write(&self, definition: &Definition, cursors: Cursors, scope: &Scope, out: &mut Output) {
         Pairs::map(out, |pairs| {
             pairs.key("index_name").bulk(&definition.name);
             write_options(pairs.key("index_options"), definition);
-            Pairs::map(pairs.key("index_definition"), |it| {
-                write_rule(it, definition)
-            });
+            let out = pairs.key("index_definition");
+            let rule = Pairs::collect(out, |it| write_rule(it, definition));
+            // Its history of a chat asks for RESP3, and fails on a map here.
+            match memchr::memmem::find(&scope.library, b"langchain-redis") {
+                Some(_) => out.array(2 * rule.len),
+                None => out.map(rule.len),
+            }
+            out.append(rule.out);
             let out = pairs.key("attributes");
             out.array(definition.fields.len());
-            (definition.fields.iter()).for_each(|field| write_attribute(out, field));
+            (definition.fields.iter())
+                .for_each(|field| write_attribute(out, field, definition.key_type));
             self.write_figures(pairs);
+            // There is no garbage to collect.
+            Pairs::map(pairs.key("gc_stats"), |it| {
+                let names = "bytes_collected total_ms_run total_cycles average_cycle_time_ms last_run_time_ms \
+                    gc_numeric_trees_missed gc_blocks_denied";
+                names.split(' ').for_each(|name| it.key(name).double(0.0));
+            });
             Pairs::map(pairs.key("cursor_stats"), |it| {
                 it.key("global_idle").int(cursors.all as i64);
                 it.key("global_total").int(cursors.all as i64);
@@ -248,20 +310,40 @@ impl Report {
                 out.array(words.len());
                 words.iter().for_each(|word| out.bulk(word));
             }
-            Pairs::map(pairs.key("Index Errors"), |it| {
-                it.key("indexing failures").int(self.get(Figure::Failures));
-                let names = ["last indexing error", "last indexing error key"];
-                for (name, text) in names.into_iter().zip(&self.last_failure) {
-                    it.key(name)
-                        .bulk(if text.is_empty() { b"N/A" } else { text });
+            Pairs::map(pairs.key("dialect_stats"), |it| {
+                for (number, figure) in (1..).zip(DIALECTS) {
+                    (it.key(&alloc::format!("dialect_{number}"))).int(self.get(figure).min(1));
                 }
+            });
+            Pairs::map(pairs.key("Index Errors"), |it| {
+                write_failures(
+                    it,
+                    self.figures[Figure::Failures as usize],
+                    &self.last_failure,
+                );
                 it.key("background indexing status")
                     .simple(match self.get(Figure::Stalled) {
                         0 => "OK",
                         _ => "OOM failure",
                     });
             });
+            self.write_field_statistics(pairs.key("field statistics"), definition);
         });
+    }
+
+    fn write_field_statistics(&self, out: &mut Output, definition: &Definition) {
+        let none = Default::default();
+        out.array(definition.fields.len());
+        for (at, field) in definition.fields.iter().enumerate() {
+            let (count, last) = self.of_fields.get(&at).unwrap_or(&none);
+            Pairs::map(out, |pairs| {
+                pairs.key("identifier").bulk(&field.locator.text);
+                pairs.key("attribute").bulk(&field.name);
+                Pairs::map(pairs.key("Index Errors"), |it| {
+                    write_failures(it, *count, last)
+                });
+            });
+        }
     }
 
     fn get(&self, figure: Figure) -> i64 {
@@ -318,6 +400,18 @@ impl Report {
     }
 }
 
+fn write_failures(pairs: &mut Pairs, count: u64, last: &[Vec<u8>; 2]) {
+    pairs.key("indexing failures").int(count as i64);
+    for (name, text) in ["last indexing error", "last indexing error key"]
+        .into_iter()
+        .zip(last)
+    {
+        pairs
+            .key(name)
+            .bulk(if text.is_empty() { b"N/A" } else { text });
+    }
+}
+
 fn write_options(out: &mut Output, it: &Definition) {
     let options = [
         (it.no_frequencies, "NOFREQS"),
@@ -355,7 +449,7 @@ fn write_rule(pairs: &mut Pairs, it: &Definition) {
 }
 
 /// Libraries read these by their positions.
-fn write_attribute(out: &mut Output, field: &Field) {
+fn write_attribute(out: &mut Output, field: &Field, key_type: KeyType) {
     let kind = &field.kind;
     let mut pairs = Pairs::collect(out, |pairs| {
         pairs.key("identifier").bulk(&field.locator.text);
@@ -390,7 +484,10 @@ fn write_attribute(out: &mut Output, field: &Field) {
             ..
         }
     );
-    let is_raw = field.is_unnormalized || *kind == FieldKind::Numeric;
+    let is_raw = field.is_unnormalized
+        || *kind == FieldKind::Numeric
+        || is_case_sensitive
+        || key_type == KeyType::Json;
     let flags = [
         (is_case_sensitive, "CASESENSITIVE"),
         (field.is_sortable, "SORTABLE"),

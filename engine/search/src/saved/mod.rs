@@ -102,7 +102,7 @@ fn graphs(db: usize, entry: &Entry) -> impl Iterator<Item = Records> {
     })
 }
 
-fn number(word: &[u8]) -> Option<usize> {
+pub(crate) fn number(word: &[u8]) -> Option<usize> {
     parse_i64(word)?.try_into().ok()
 }
 

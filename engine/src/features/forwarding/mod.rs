@@ -200,6 +200,7 @@ fn merge_query(state: &mut ServerState, now: Now, conn: ConnId, mut gathering: G
     };
     let (mut scope, out) = (Scope::default(), session.out.blank());
     scope.user_name = state.acl.name(session.user).into();
+    scope.library = session.lib_name[..].into();
     state.keyspace.scope = Some(scope);
     let d = &mut state.data(&mut session, now, None);
     let reply = merge(d, args, of_shards, out, pace);

@@ -36,6 +36,7 @@ const HIT_BYTES: usize = 1024;
 pub(crate) fn search(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let definition = catalog::definition(d, args[1])?;
     let search = Search::parse(&args[2..], &definition, d.config)?;
+    catalog::note_dialect(d, args[1], search.query.dialect)?;
     let allowance = d.allowance_to_reply();
     catalog::query(
         d,

@@ -118,6 +118,7 @@ fn run_here(s: &mut Server<'_>, args: &[&[u8]], mut scope: Scope) -> Outcome {
     }
     permission::check_definitions(s, command, args)?;
     scope.user_name = s.state.acl.name(s.session.user).into();
+    scope.library = s.session.lib_name[..].into();
     s.state.keyspace.scope = Some(scope);
     let (_, own) = registry::find_command(command.name).expect("it is a module's");
     let outcome = (own.handler)(&mut s.state.data(s.session, s.now, None), args);

@@ -147,8 +147,15 @@ fn info_has_attributes_in_the_places_where_libraries_read_them() {
          FT.INFO i => … stopwords_list z
          FT.INFO i => … last indexing error key d:2
          HELLO 3
-         FT.INFO i => … WEIGHT 1 flags SORTABLE NOSTEM identifier g",
+         FT.INFO i => … WEIGHT 1 flags SORTABLE NOSTEM identifier g
+         FT.SEARCH i x DIALECT 3
+         FT.INFO i => … dialect_1 0 dialect_2 0 dialect_3 1 dialect_4 0
+         FT.INFO i => … attribute g Index Errors indexing failures 0 last indexing error N/A
+         FT.INFO i => … attribute v Index Errors indexing failures 1 last indexing error Could not add vector",
     );
+    assert!(node.run("FT.INFO i").contains("index_definition %4"));
+    node.run("CLIENT SETINFO LIB-NAME redis-py(redisvl_v0.30;langchain-redis_v0.2.6)");
+    assert!(node.run("FT.INFO i").contains("index_definition *8"));
 }
 
 #[test]
