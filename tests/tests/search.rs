@@ -91,7 +91,11 @@ fn of_clients_that_create_one_index_at_different_nodes_one_succeeds() {
         replies.sort();
         assert_eq!(
             replies,
-            ["Index already exists", "Index already exists", "OK"]
+            [
+                "OK",
+                "SEARCH_INDEX_EXISTS Index already exists",
+                "SEARCH_INDEX_EXISTS Index already exists"
+            ]
         );
         assert!(
             cluster

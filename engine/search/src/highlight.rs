@@ -69,7 +69,7 @@ impl Highlighting {
         match self.tags.len() + self.summaries.len() > crate::schema::TextFields::BITS as usize * 2
         {
             true => Err(CommandError::fixed(
-                "HIGHLIGHT and SUMMARIZE are given too often",
+                "SEARCH_LIMIT_OVER HIGHLIGHT and SUMMARIZE are given too often",
             )),
             false => Ok(true),
         }
@@ -86,7 +86,11 @@ impl Highlighting {
             .flatten()
             .find(|name| definition.field(name).is_none())
         {
-            Some(name) => Err(quoting("Property `", name, "` is not in schema")),
+            Some(name) => Err(quoting(
+                "SEARCH_QUERY_BAD Property `",
+                name,
+                "` is not in schema",
+            )),
             None => Ok(()),
         }
     }

@@ -27,7 +27,7 @@ impl Locator {
     pub(crate) fn new(text: &[u8], key_type: KeyType) -> Result<Locator, CommandError> {
         let locator = Locator::lenient(text, key_type);
         match key_type == KeyType::Json && locator.path.is_none() {
-            true => Err(quoting("Invalid JSONPath '", text, "'")),
+            true => Err(quoting("SEARCH_PATH_BAD Invalid JSONPath '", text, "'")),
             false => Ok(locator),
         }
     }

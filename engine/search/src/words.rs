@@ -53,7 +53,11 @@ impl<'a> Words<'a> {
 
     /// The error for a next word that is no option.
     pub(crate) fn unknown(&self) -> CommandError {
-        quoting("Unknown argument `", self.peek().unwrap_or_default(), "`")
+        quoting(
+            "SEARCH_ARG_UNRECOGNIZED Unknown argument `",
+            self.peek().unwrap_or_default(),
+            "`",
+        )
     }
 }
 
@@ -68,7 +72,9 @@ impl<'a> Iterator for Words<'a> {
 }
 
 pub(crate) fn bad_arguments(option: &str, why: &str) -> CommandError {
-    CommandError::text(alloc::format!("Bad arguments for {option}: {why}"))
+    CommandError::text(alloc::format!(
+        "SEARCH_PARSE_ARGS Bad arguments for {option}: {why}"
+    ))
 }
 
 /// An error that shows the beginning of a client's word.

@@ -14,7 +14,7 @@ const CLAUSES_MAX: usize = 256;
 pub(crate) const PROPERTIES_MAX: usize = 4096;
 
 pub(crate) const TOO_MANY_PROPERTIES: CommandError =
-    CommandError::fixed("The aggregation has more than 4096 properties");
+    CommandError::fixed("SEARCH_LIMIT_OVER The aggregation has more than 4096 properties");
 
 pub(crate) const OFFSET_WITHOUT_COUNT: CommandError =
     CommandError::fixed("SEARCH_LIMIT_OVER The `offset` of the LIMIT must be 0 when `num` is 0");
@@ -85,7 +85,7 @@ impl<'a> Clauses<'a> {
     pub(crate) fn add(&mut self, clause: Clause<'a>) -> Outcome {
         if self.0.len() == CLAUSES_MAX {
             return Err(CommandError::fixed(
-                "The aggregation has more than 256 steps",
+                "SEARCH_LIMIT_OVER The aggregation has more than 256 steps",
             ));
         }
         let is_sort = |it: &Clause<'_>| matches!(it, Clause::SortBy(..));

@@ -16,8 +16,9 @@ use reprise_keyspace::data::pace::Pace;
 
 use super::results::Results;
 
-const NO_ROOM: CommandError =
-    CommandError::fixed("The cursors of this database would need too much memory");
+const NO_ROOM: CommandError = CommandError::fixed(
+    "SEARCH_LIMIT_OVER The cursors of this database would need too much memory",
+);
 
 /// What a cursor takes besides its rows.
 const CURSOR_BYTES: usize = 512;
@@ -94,7 +95,7 @@ impl Cursors {
         self.close_idle(now_ms);
         if self.of_index(&owner.index) >= limits.per_index {
             return Err(CommandError::text(format!(
-                "INDEX_CURSOR_LIMIT of {} has been reached for an index",
+                "SEARCH_LIMIT_OVER INDEX_CURSOR_LIMIT of {} has been reached for an index",
                 limits.per_index
             )));
         }

@@ -18,7 +18,7 @@ use crate::expression::Value;
 const COMBINATIONS_MAX: usize = 1 << 20;
 
 const TOO_MANY_COMBINATIONS: CommandError =
-    CommandError::fixed("A row belongs to more than 1048576 groups");
+    CommandError::fixed("SEARCH_LIMIT_OVER A row belongs to more than 1048576 groups");
 
 /// A GROUPBY with its reducers. The rows that it makes have the properties, then the reducers' results.
 pub(crate) struct Grouping {
@@ -126,7 +126,7 @@ fn states_of<'g>(
     match all.entry(key) {
         Entry::Occupied(group) => Ok(group.into_mut()),
         Entry::Vacant(_) if is_full => Err(CommandError::text(format!(
-            "The aggregation has more than {most} groups (search-max-aggregate-groups)"
+            "SEARCH_LIMIT_OVER The aggregation has more than {most} groups (search-max-aggregate-groups)"
         ))),
         Entry::Vacant(group) => {
             held.add(

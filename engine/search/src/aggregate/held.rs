@@ -10,7 +10,7 @@ use crate::expression::Value;
 pub(crate) const HELD_BYTES_MAX: usize = 1 << 30;
 
 const TOO_LARGE: CommandError =
-    CommandError::fixed("The aggregation needs more than 1 GB of memory");
+    CommandError::fixed("SEARCH_LIMIT_OVER The aggregation needs more than 1 GB of memory");
 
 /// The values of a row, by slot.
 pub(crate) type Row = alloc::vec::Vec<Value>;

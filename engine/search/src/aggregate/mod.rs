@@ -135,7 +135,9 @@ impl Aggregation {
                 reading.insert(Reading::DEFAULT).take_options(words)?;
             } else if words.take("FORMAT") {
                 if !is(words.value("FORMAT")?, "STRING") {
-                    return Err(CommandError::fixed("Only FORMAT STRING is supported"));
+                    return Err(CommandError::fixed(
+                        "SEARCH_PARSE_ARGS Only FORMAT STRING is supported",
+                    ));
                 }
             // The count is always exact.
             } else if !(words.take("WITHCOUNT")

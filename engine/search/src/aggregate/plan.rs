@@ -220,7 +220,7 @@ impl Planner<'_> {
         let step = match *clause {
             Clause::Load(_) | Clause::LoadAll if self.group_width.is_some() => {
                 return Err(CommandError::fixed(
-                    "LOAD cannot be applied after projectors or reducers",
+                    "SEARCH_QUERY_BAD LOAD cannot be applied after projectors or reducers",
                 ));
             }
             Clause::Load(ref fields) => {
@@ -357,9 +357,11 @@ impl Planner<'_> {
         }
         let definition = self.context.definition;
         match self.given(name) {
-            _ if self.group_width.is_some() => {
-                Err(quoting("Property `", name, "` not loaded nor in pipeline"))
-            }
+            _ if self.group_width.is_some() => Err(quoting(
+                "SEARCH_PROP_NOT_FOUND Property `",
+                name,
+                "` not loaded nor in pipeline",
+            )),
             Some(origin) => self.new_slot(origin),
             // A hash shows the field as it is stored.
             None if self.loads_all
@@ -379,7 +381,11 @@ impl Planner<'_> {
                 }
                 Ok(slot)
             }
-            None => Err(quoting("Property `", name, "` not loaded nor in schema")),
+            None => Err(quoting(
+                "SEARCH_PROP_NOT_FOUND Property `",
+                name,
+                "` not loaded nor in schema",
+            )),
         }
     }
 
@@ -395,7 +401,7 @@ impl Planner<'_> {
         self.expression_bytes += text.len();
         if self.expression_bytes > EXPRESSION_BYTES_MAX {
             return Err(CommandError::fixed(
-                "The expressions are longer than 262144 bytes together",
+                "SEARCH_LIMIT_OVER The expressions are longer than 262144 bytes together",
             ));
         }
         let slots: Result<_, _> = expression
@@ -468,7 +474,11 @@ impl Planner<'_> {
         let names = properties.iter().map(|name| property(name).to_vec());
         for name in names.chain(reducers.iter().map(reducer_name)) {
             if self.slots.contains_key(&name[..]) {
-                return Err(quoting("Property `", &name, "` specified more than once"));
+                return Err(quoting(
+                    "SEARCH_FIELD_DUP Property `",
+                    &name,
+                    "` specified more than once",
+                ));
             }
             self.define(&name, Origin::Computed, Shown::Always)?;
         }
@@ -479,7 +489,13 @@ impl Planner<'_> {
     }
 
     fn reducer(&mut self, reduce: &Reduce<'_>) -> Result<Reducer, CommandError> {
-        let unknown = || quoting("No such reducer: ", reduce.function, "");
+        let unknown = || {
+            quoting(
+                "SEARCH_REDUCER_NOT_FOUND No such reducer: ",
+                reduce.function,
+                "",
+            )
+        };
         let function = reduce.function.to_ascii_uppercase();
         let function = str::from_utf8(&function).map_err(|_| unknown())?;
         let words = &mut Words(reduce.args);
@@ -497,7 +513,7 @@ impl Planner<'_> {
                 let (slot, share) = (argument(words)?, words.float(function)?);
                 if !(0.0..=1.0).contains(&share) {
                     return Err(CommandError::fixed(
-                        "Percentage must be between 0.0 and 1.0",
+                        "SEARCH_PARSE_ARGS Percentage must be between 0.0 and 1.0",
                     ));
                 }
                 // The resolution of Redis's estimate; this one is exact.

@@ -15,15 +15,15 @@ use reprise_keyspace::module::definitions::{Command, Upkeep};
 use reprise_keyspace::module::query::{self, Finder, Scope};
 use reprise_keyspace::store::{Index, Store};
 
-use super::{Catalog, Entry};
+use super::{Catalog, Entry, unknown_index};
 use crate::query::View;
 use crate::schema::Definition;
 use crate::source::Source;
-use crate::words::quoting;
+
 use reprise_base::info::Fields;
 use reprise_base::info_fields;
 
-const TIMED_OUT: CommandError = CommandError::fixed("Timeout limit was reached");
+const TIMED_OUT: CommandError = CommandError::fixed("SEARCH_TIMEOUT Timeout limit was reached");
 
 const STALLED: CommandError = CommandError::fixed(
     "OOM the index is incomplete, and cannot be built further while used memory > 'maxmemory'.",
@@ -57,7 +57,7 @@ pub(crate) fn change<R>(
 
 fn find<'a>(d: &'a Data<'_>, name: &[u8]) -> Result<&'a Entry, CommandError> {
     let entry = of(d).and_then(|catalog| catalog.find(name));
-    entry.ok_or_else(|| quoting("No such index ", name, ""))
+    entry.ok_or_else(|| unknown_index(name))
 }
 
 /// The definition of the index with this name or alias.

@@ -41,7 +41,9 @@ pub(crate) type Name = Rc<[u8]>;
 /// What a name in a map takes beside its bytes.
 const NAME_BYTES: usize = 64;
 
-pub(crate) const UNKNOWN_INDEX: CommandError = CommandError::fixed("Unknown index name");
+pub(crate) fn unknown_index(name: &[u8]) -> CommandError {
+    quoting("SEARCH_INDEX_NOT_FOUND Index not found: ", name, "")
+}
 
 /// All indexes of a database, with their aliases.
 pub(crate) struct Catalog {
@@ -116,7 +118,9 @@ impl Catalog {
     /// Adds an index. With `scans` it will get the keys that exist, too.
     pub(crate) fn create(&mut self, definition: Definition, scans: bool) -> Outcome {
         if self.find(&definition.name).is_some() {
-            return Err(CommandError::fixed("Index already exists"));
+            return Err(CommandError::fixed(
+                "SEARCH_INDEX_EXISTS Index already exists",
+            ));
         }
         let entry = Entry::new(definition, self.hasher.keys(), scans);
         let name = Rc::clone(&entry.name);
@@ -133,7 +137,7 @@ impl Catalog {
         name: &[u8],
         change: impl FnOnce(&mut Definition) -> Outcome,
     ) -> Outcome {
-        let entry = self.find(name).ok_or(UNKNOWN_INDEX)?;
+        let entry = self.find(name).ok_or_else(|| unknown_index(name))?;
         let (name, mut definition) = (
             Rc::clone(&entry.name),
             Definition::clone(entry.definition()),
@@ -161,10 +165,16 @@ impl Catalog {
 
     /// Lets an alias stand for an index, whatever it stood for before.
     pub(crate) fn set_alias(&mut self, alias: &[u8], index: &[u8]) -> Outcome {
-        let unknown = CommandError::fixed("Unknown index name (or name is an alias itself)");
+        let unknown = CommandError::fixed(
+            "SEARCH_INDEX_NOT_FOUND Unknown index name (or name is an alias itself)",
+        );
         let index = Rc::clone(&self.named(index).ok_or(unknown)?.name);
         if self.named(alias).is_some() {
-            return Err(quoting("Alias conflicts with the index ", alias, ""));
+            return Err(quoting(
+                "SEARCH_ALIAS_CONFLICT Alias conflicts with the index ",
+                alias,
+                "",
+            ));
         }
         if self.aliases.insert(alias.into(), index).is_none() {
             self.bytes += NAME_BYTES + alias.len();

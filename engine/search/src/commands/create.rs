@@ -14,13 +14,10 @@ use reprise_keyspace::data::pace::LOOKUP;
 use reprise_keyspace::module::query::Scope;
 use reprise_keyspace::store::Store;
 
-use crate::catalog::{self, Catalog, Entry, UNKNOWN_INDEX};
+use crate::catalog::{self, Catalog, Entry, unknown_index};
 use crate::rights;
 use crate::schema::Definition;
 use crate::words::Words;
-
-/// The error of FT.DROPINDEX for an unknown index, in the words that clients expect.
-const UNKNOWN_TO_DROP: CommandError = CommandError::fixed("Unknown Index name");
 
 /// Drops even a temporary index without its keys.
 const KEEP_KEYS: &str = "_FORCEKEEPDOCS";
@@ -156,8 +153,10 @@ pub(crate) fn deletes_keys(store: &Store, db: usize, args: &[&[u8]]) -> bool {
 pub(crate) fn drop_index(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let scope = Scope::take(d);
     let entry = find(d, args[1]);
-    let deletes = takes_keys_along(entry, args).ok_or(CommandError::fixed("Unknown argument"))?;
-    let entry = entry.ok_or(UNKNOWN_TO_DROP)?;
+    let deletes = takes_keys_along(entry, args).ok_or(CommandError::fixed(
+        "SEARCH_ARG_UNRECOGNIZED Unknown argument",
+    ))?;
+    let entry = entry.ok_or_else(|| unknown_index(args[1]))?;
     let (name, definition) = (Rc::clone(&entry.name), Rc::clone(entry.definition()));
     if deletes && !delete_some(d, &name)? {
         d.keyspace.long.begun = Some(Work::Wait);
@@ -211,7 +210,9 @@ fn delete_some(d: &mut Data<'_>, name: &[u8]) -> Result<bool, CommandError> {
 /// `FT.ALIASADD alias index`. <https://redis.io/commands/ft.aliasadd/>
 pub(crate) fn alias_add(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     match has_alias(d, args[1]) {
-        true => Err(CommandError::fixed("Alias already exists")),
+        true => Err(CommandError::fixed(
+            "SEARCH_INDEX_EXISTS Alias already exists",
+        )),
         false => alias_update(d, args),
     }
 }
@@ -247,8 +248,11 @@ pub(crate) fn alias_del_if_present(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome 
 
 /// `FT.ALIASLIST index`.
 pub(crate) fn alias_list(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let catalog = catalog::of(d).ok_or(UNKNOWN_INDEX)?;
-    let index = &catalog.named(args[1]).ok_or(UNKNOWN_INDEX)?.name;
+    let catalog = catalog::of(d).ok_or_else(|| unknown_index(args[1]))?;
+    let index = &catalog
+        .named(args[1])
+        .ok_or_else(|| unknown_index(args[1]))?
+        .name;
     let own = catalog.aliases().filter(|(_, of)| *of == index);
     let aliases = Vec::from_iter(own.map(|(alias, _)| Rc::clone(alias)));
     d.out.set(aliases.len());

@@ -17,7 +17,7 @@ use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::Pace;
 use reprise_keyspace::module::query::{self, Reply, Scope};
 
-use crate::catalog::{self, Entry, UNKNOWN_INDEX};
+use crate::catalog::{self, Entry, unknown_index};
 use crate::query::View;
 use crate::saved;
 use crate::schema::{Definition, Field, FieldKind, KeyType};
@@ -74,7 +74,7 @@ struct Report {
 pub(crate) fn info(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let scope = Scope::take(d);
     let entry = catalog::of(d).and_then(|catalog| catalog.find(args[1]));
-    let entry = entry.ok_or(UNKNOWN_INDEX)?;
+    let entry = entry.ok_or_else(|| unknown_index(args[1]))?;
     let (mut report, cursors) = (Report::of(entry), Cursors::of(d, &entry.name));
     report.figures[Figure::Stalled as usize] = catalog::is_stalled(d, entry).into();
     let view = View::new(entry.index.clone(), scope, d.due_before());

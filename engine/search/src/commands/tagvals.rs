@@ -15,9 +15,10 @@ use crate::query::View;
 
 pub(crate) fn tagvals(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let field = catalog::definition(d, args[1])?.field_number(args[2]);
-    let field = field.ok_or(CommandError::fixed("No such field"))?;
+    let field = field.ok_or(CommandError::fixed("SEARCH_ATTR_BAD No such field"))?;
     catalog::query(d, args[1], None, async move |view, _, out, pace| {
-        let tags = (view.index.tags(field)).ok_or(CommandError::fixed("Not a tag field"))?;
+        let tags = (view.index.tags(field))
+            .ok_or(CommandError::fixed("SEARCH_ATTR_BAD Not a tag field"))?;
         let (mut shown, mut len) = (out.blank(), 0);
         for (tag, id) in tags.iter_from(b"") {
             if is_shown(view, field, &tags.term(id).postings, pace).await {

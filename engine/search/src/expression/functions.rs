@@ -125,7 +125,7 @@ impl Function {
             (least, most) => format!("between {least} and {most}"),
         };
         Err(CommandError::text(format!(
-            "Function '{}' expects {expected} arguments, but got {count}",
+            "SEARCH_EXPR Function '{}' expects {expected} arguments, but got {count}",
             self.name
         )))
     }
@@ -250,13 +250,17 @@ fn format(args: &[Value], handled: &mut Handled) -> Result<Option<Value>, Comman
         match (byte == b'%').then(|| bytes.next()) {
             None | Some(Some(b'%')) => text.push(byte),
             Some(Some(b's')) => {
-                let value = values
-                    .next()
-                    .ok_or(CommandError::fixed("Not enough arguments for format"))?;
+                let value = values.next().ok_or(CommandError::fixed(
+                    "SEARCH_PARSE_ARGS Not enough arguments for format",
+                ))?;
                 text.extend_from_slice(value.to_text().as_deref().unwrap_or(b"(null)"));
             }
-            Some(Some(_)) => return Err(CommandError::fixed("Unknown format specifier passed")),
-            Some(None) => return Err(CommandError::fixed("Bad format string!")),
+            Some(Some(_)) => {
+                return Err(CommandError::fixed(
+                    "SEARCH_PARSE_ARGS Unknown format specifier passed",
+                ));
+            }
+            Some(None) => return Err(CommandError::fixed("SEARCH_PARSE_ARGS Bad format string!")),
         }
     }
     handled.add(text.len())?;

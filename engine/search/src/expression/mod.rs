@@ -34,8 +34,9 @@ pub(crate) const MATCHED_TERMS: &[u8] = b"matched_terms()";
 /// An expression may read and write this many bytes for one row.
 const HANDLED_BYTES_MAX: usize = 64 << 20;
 
-const TOO_MUCH_TEXT: CommandError =
-    CommandError::fixed("The expression handles more than 64 MB of text for one row");
+const TOO_MUCH_TEXT: CommandError = CommandError::fixed(
+    "SEARCH_LIMIT_OVER The expression handles more than 64 MB of text for one row",
+);
 
 /// Finds the value of `$name`.
 pub(crate) type Parameters<'a> = &'a dyn Fn(&[u8]) -> Option<Value>;

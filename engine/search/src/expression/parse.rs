@@ -21,9 +21,10 @@ const TEXT_BYTES_MAX: usize = 64 << 10;
 /// Parentheses, calls, signs and powers may be nested so deeply.
 const DEPTH_MAX: usize = 128;
 
-const TOO_LONG: CommandError = CommandError::fixed("The expression is longer than 65536 bytes");
+const TOO_LONG: CommandError =
+    CommandError::fixed("SEARCH_LIMIT_OVER The expression is longer than 65536 bytes");
 const TOO_DEEP: CommandError =
-    CommandError::fixed("The expression is nested more than 128 levels deep");
+    CommandError::fixed("SEARCH_LIMIT_OVER The expression is nested more than 128 levels deep");
 
 /// The operators, with their strengths. One that begins another comes after it.
 const OPERATORS: [(&str, Operator, u8); 14] = [
@@ -143,7 +144,7 @@ impl<'a> Parser<'a> {
             }
             [b'$', ..] => {
                 let name = self.name()?;
-                let missing = || quoting("No such parameter `", &name, "`");
+                let missing = || quoting("SEARCH_PARAM_NOT_FOUND No such parameter `", &name, "`");
                 let value = (self.parameters)(&name).ok_or_else(missing)?;
                 self.push(Operation::Constant(value));
             }
@@ -216,14 +217,14 @@ impl<'a> Parser<'a> {
         let value = match &word.to_ascii_lowercase()[..] {
             b"null" => Value::Null,
             b"inf" => f64::INFINITY.into(),
-            _ => return Err(quoting("Unknown symbol '", word, "'")),
+            _ => return Err(quoting("SEARCH_EXPR Unknown symbol '", word, "'")),
         };
         self.push(Operation::Constant(value));
         Ok(())
     }
 
     fn call(&mut self, name: &[u8], depth: usize) -> Outcome {
-        let unknown = || quoting("Unknown function name '", name, "'");
+        let unknown = || quoting("SEARCH_EXPR Unknown function name '", name, "'");
         let function = Function::named(name).ok_or_else(unknown)?;
         let (mut count, mut skips) = (0, Vec::new());
         while !self.take(b')') {
@@ -284,7 +285,7 @@ impl<'a> Parser<'a> {
 
     fn syntax_error(&self) -> CommandError {
         let start = format!(
-            "Syntax error at offset {} near '",
+            "SEARCH_EXPR Syntax error at offset {} near '",
             self.len - self.rest.len()
         );
         CommandError::showing(&[

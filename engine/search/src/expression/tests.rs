@@ -43,7 +43,10 @@ fn operators_have_the_strengths_that_they_have_in_redis() {
         ("@n - -1e1", "17"),
         ("@a\\-b % 4 + $p", "6"),
         ("(1 < 2) == 1", "1"),
-        ("1 < 2 < 3", "Syntax error at offset 6 near '< 3'"),
+        (
+            "1 < 2 < 3",
+            "SEARCH_EXPR Syntax error at offset 6 near '< 3'",
+        ),
         ("! @s == 'red'", "1"),
         ("!1 || 1", "1"),
         ("1 || 0 && 0", "1"),
@@ -89,7 +92,7 @@ fn what_does_not_count_is_not_computed() {
         ("case(1, 2, @s * 2) + case(0, @s * 2, case(0, 1, 5))", "7"),
         (
             "case(1, 2)",
-            "Function 'case' expects 3 arguments, but got 2",
+            "SEARCH_EXPR Function 'case' expects 3 arguments, but got 2",
         ),
     ]);
 }
@@ -138,7 +141,10 @@ fn functions_on_numbers_texts_and_places() {
         ("substr('hello', -2, -1)", "lo"),
         ("substr('hello', 1e300, -1e300)", ""),
         ("format('%s is 100%% %s', @n, NULL)", "7 is 100% (null)"),
-        ("format('%s')", "Not enough arguments for format"),
+        (
+            "format('%s')",
+            "SEARCH_PARSE_ARGS Not enough arguments for format",
+        ),
         ("split(' a, b ,,c')", "a|b|c"),
         ("split('-a-;b:c', ';:', '-')", "a|b|c"),
         ("to_str(1.50) == '1.5' && to_number('2') == 2", "1"),
@@ -198,15 +204,18 @@ fn numbers_have_twelve_digits_unless_they_are_whole() {
 #[test]
 fn mistakes_are_named() {
     check(&[
-        ("", "Syntax error at offset 0 near ''"),
-        ("1 + * 2", "Syntax error at offset 4 near '* 2'"),
-        ("@n = 1", "Syntax error at offset 3 near '= 1'"),
-        ("'open", "Syntax error at offset 0 near ''open'"),
-        ("abs(1,)", "Syntax error at offset 6 near ')'"),
-        ("n", "Unknown symbol 'n'"),
-        ("$q", "No such parameter `q`"),
-        ("nothing(1)", "Unknown function name 'nothing'"),
-        ("abs(1, 2)", "Function 'abs' expects 1 arguments, but got 2"),
+        ("", "SEARCH_EXPR Syntax error at offset 0 near ''"),
+        ("1 + * 2", "SEARCH_EXPR Syntax error at offset 4 near '* 2'"),
+        ("@n = 1", "SEARCH_EXPR Syntax error at offset 3 near '= 1'"),
+        ("'open", "SEARCH_EXPR Syntax error at offset 0 near ''open'"),
+        ("abs(1,)", "SEARCH_EXPR Syntax error at offset 6 near ')'"),
+        ("n", "SEARCH_EXPR Unknown symbol 'n'"),
+        ("$q", "SEARCH_PARAM_NOT_FOUND No such parameter `q`"),
+        ("nothing(1)", "SEARCH_EXPR Unknown function name 'nothing'"),
+        (
+            "abs(1, 2)",
+            "SEARCH_EXPR Function 'abs' expects 1 arguments, but got 2",
+        ),
     ]);
 }
 

@@ -59,7 +59,9 @@ impl<'a> Printer<'a> {
         self.put(pieces);
         self.text.push(b'\n');
         match self.text.len() > TEXT_MAX {
-            true => Err(CommandError::fixed("The explanation is longer than 16 MiB")),
+            true => Err(CommandError::fixed(
+                "SEARCH_LIMIT_OVER The explanation is longer than 16 MiB",
+            )),
             false => Ok(()),
         }
     }

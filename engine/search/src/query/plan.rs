@@ -284,7 +284,7 @@ impl<'a> Planner<'a> {
         self.expanded += 1;
         match self.expanded > EXPANDED_MAX {
             true => Err(CommandError::fixed(
-                "The query's patterns match more than 1048576 terms",
+                "SEARCH_LIMIT_OVER The query's patterns match more than 1048576 terms",
             )),
             false => Ok(()),
         }

@@ -77,7 +77,8 @@ impl<'a> Request<'a> {
             self.take_params(words.list("PARAMS")?)?;
         } else if words.take("SCORER") {
             let name = words.value("SCORER")?;
-            let scorer = Scorer::named(name).ok_or_else(|| quoting("No such scorer ", name, ""));
+            let scorer = Scorer::named(name)
+                .ok_or_else(|| quoting("SEARCH_QUERY_BAD No such scorer ", name, ""));
             self.scorer = Some(scorer?);
         } else if words.take("BM25STD_TANH_FACTOR") {
             self.tanh_factor = match words.count("BM25STD_TANH_FACTOR")? {
@@ -93,7 +94,9 @@ impl<'a> Request<'a> {
         } else if words.take("LANGUAGE") {
             self.language = Some(Language::parse(words.value("LANGUAGE")?)?);
         } else if words.take("EXPANDER") {
-            return Err(CommandError::fixed("EXPANDER is not supported"));
+            return Err(CommandError::fixed(
+                "SEARCH_PARSE_ARGS EXPANDER is not supported",
+            ));
         } else if words.take("SLOP") {
             self.slop = slop(words.integer("SLOP")?);
         } else if words.take("INORDER") {
@@ -113,17 +116,17 @@ impl<'a> Request<'a> {
     fn take_params(&mut self, list: &'a [&'a [u8]]) -> Result<(), CommandError> {
         if !self.params.is_empty() {
             return Err(CommandError::fixed(
-                "Multiple PARAMS are not allowed. Parameters can be defined only once",
+                "SEARCH_ADD_ARGS Multiple PARAMS are not allowed. Parameters can be defined only once",
             ));
         }
         let (pairs, []) = list.as_chunks() else {
             return Err(CommandError::fixed(
-                "Parameters must be specified in PARAM VALUE pairs",
+                "SEARCH_ADD_ARGS Parameters must be specified in PARAM VALUE pairs",
             ));
         };
         for [name, value] in pairs {
             if self.params.insert(name, value).is_some() {
-                return Err(quoting("Duplicate parameter `", name, "`"));
+                return Err(quoting("SEARCH_ADD_ARGS Duplicate parameter `", name, "`"));
             }
         }
         Ok(())
@@ -136,4 +139,4 @@ pub(super) fn slop(number: i64) -> Option<u32> {
 }
 
 const BAD_DIALECT: CommandError =
-    CommandError::fixed("DIALECT requires a non negative integer >=1 and <= 4");
+    CommandError::fixed("SEARCH_PARSE_ARGS DIALECT requires a non negative integer >=1 and <= 4");

@@ -27,7 +27,7 @@ use reprise_keyspace::module::definitions::{Command, Records, Version};
 use reprise_keyspace::store::Store;
 use reprise_value::number::parse_i64;
 
-use crate::catalog::{Catalog, Entry, UNKNOWN_INDEX};
+use crate::catalog::{Catalog, Entry, unknown_index};
 use crate::commands::sync;
 use crate::schema::Definition;
 use crate::vector::GraphWriter;
@@ -145,7 +145,7 @@ pub(crate) fn restore(catalog: &mut Catalog, words: &[&[u8]]) -> Outcome {
             return Ok(());
         }
         [b"GRAPH", index, field, chunk] => {
-            catalog.named(index).ok_or(UNKNOWN_INDEX)?;
+            catalog.named(index).ok_or_else(|| unknown_index(index))?;
             catalog.edit(index, |entry| entry.add_graph_chunk(field, chunk));
             return Ok(());
         }

@@ -109,7 +109,7 @@ impl Field {
         while field.take_own_option(words)? || field.take_general_option(words) {}
         if field.indexes_missing && !field.is_indexed {
             let why = "` cannot be defined with both `NOINDEX` and `INDEXMISSING`";
-            return Err(quoting("Field `", name, why));
+            return Err(quoting("SEARCH_PARSE_ARGS Field `", name, why));
         }
         Ok(field)
     }
@@ -126,14 +126,15 @@ impl Field {
                 let name = words.value("PHONETIC")?;
                 let matcher = MATCHERS.into_iter().find(|it| is(name, it));
                 self.phonetic = Some(matcher.ok_or(CommandError::fixed(
-                    "Matcher Format: dm:en, dm:fr, dm:pt or dm:es",
+                    "SEARCH_QUERY_BAD Matcher Format: dm:en, dm:fr, dm:pt or dm:es",
                 ))?);
             }
             FieldKind::Tag { separator, .. } if words.take("SEPARATOR") => {
                 *separator = match words.value("SEPARATOR")? {
                     [byte] => Some(*byte),
                     other => {
-                        let before = "Tag separator must be a single character. Got `";
+                        let before =
+                            "SEARCH_PARSE_ARGS Tag separator must be a single character. Got `";
                         return Err(quoting(before, other, "`"));
                     }
                 };
@@ -218,11 +219,17 @@ fn parse_kind(
     text_fields: u32,
 ) -> Result<FieldKind, CommandError> {
     let Some(kind) = words.next() else {
-        return Err(quoting("Field `", name, "` does not have a type"));
+        return Err(quoting(
+            "SEARCH_PARSE_ARGS Field `",
+            name,
+            "` does not have a type",
+        ));
     };
     Ok(match &kind.to_ascii_uppercase()[..] {
         b"TEXT" if text_fields >= TextFields::BITS => {
-            return Err(CommandError::fixed("Schema is limited to 128 TEXT fields"));
+            return Err(CommandError::fixed(
+                "SEARCH_LIMIT_OVER Schema is limited to 128 TEXT fields",
+            ));
         }
         b"TEXT" => FieldKind::Text {
             weight: 1.0,
@@ -244,6 +251,12 @@ fn parse_kind(
             true => Surface::Flat,
             false => Surface::Spherical,
         }),
-        _ => return Err(quoting("Invalid field type for field `", name, "`")),
+        _ => {
+            return Err(quoting(
+                "SEARCH_PARSE_ARGS Invalid field type for field `",
+                name,
+                "`",
+            ));
+        }
     })
 }

@@ -27,7 +27,7 @@ impl Definition {
         };
         while !words.take("SCHEMA") {
             if words.is_empty() {
-                return Err(CommandError::fixed("No schema found"));
+                return Err(CommandError::fixed("SEARCH_PARSE_ARGS No schema found"));
             }
             definition.take_option(words)?;
         }
@@ -51,16 +51,24 @@ impl Definition {
     pub(crate) fn add_fields(&mut self, words: &[&[u8]]) -> Outcome {
         let words = &mut Words(words);
         if words.is_empty() {
-            return Err(CommandError::fixed("Fields arguments are missing"));
+            return Err(CommandError::fixed(
+                "SEARCH_PARSE_ARGS Fields arguments are missing",
+            ));
         }
         while !words.is_empty() {
             if self.fields.len() == FIELDS_MAX {
-                return Err(CommandError::fixed("Schema is limited to 1024 fields"));
+                return Err(CommandError::fixed(
+                    "SEARCH_LIMIT_OVER Schema is limited to 1024 fields",
+                ));
             }
             let text_fields = self.text_fields(|_| true).count_ones();
             let field = Field::parse(words, self.key_type, text_fields)?;
             if self.field(&field.name).is_some() {
-                return Err(quoting("Duplicate field in schema - ", &field.name, ""));
+                return Err(quoting(
+                    "SEARCH_QUERY_BAD Duplicate field in schema - ",
+                    &field.name,
+                    "",
+                ));
             }
             self.fields.push(field);
         }
@@ -75,7 +83,7 @@ impl Definition {
                 let name = words.value("ON")?;
                 self.key_type = ([KeyType::Hash, KeyType::Json].into_iter())
                     .find(|it| is(name, it.name()))
-                    .ok_or_else(|| quoting("Invalid rule type: ", name, ""))?;
+                    .ok_or_else(|| quoting("SEARCH_ADD_ARGS Invalid rule type: ", name, ""))?;
             }
             b"PREFIX" => {
                 self.prefixes = words
@@ -93,7 +101,7 @@ impl Definition {
             b"SCORE" => {
                 self.score = (words.float("SCORE").ok())
                     .filter(|score| (0.0..=1.0).contains(score))
-                    .ok_or(CommandError::fixed("Invalid score"))?;
+                    .ok_or(CommandError::fixed("SEARCH_ADD_ARGS Invalid score"))?;
             }
             b"SCORE_FIELD" => self.score_field = locator(words.value("SCORE_FIELD")?),
             b"PAYLOAD_FIELD" => self.payload_field = locator(words.value("PAYLOAD_FIELD")?),

@@ -102,7 +102,7 @@ impl Suggestions {
         self.len += 1;
         match self.len > SUGGESTIONS_MAX {
             true => Err(CommandError::fixed(
-                "There are more than 1048576 similar words",
+                "SEARCH_LIMIT_OVER There are more than 1048576 similar words",
             )),
             false => Ok(()),
         }
@@ -147,7 +147,9 @@ impl Check {
                         .ok_or_else(|| quoting("Dict does not exist: ", name, ""))?,
                 );
                 if list.len() > DICTIONARIES_MAX {
-                    return Err(CommandError::fixed("More than 64 dictionaries are given"));
+                    return Err(CommandError::fixed(
+                        "SEARCH_LIMIT_OVER More than 64 dictionaries are given",
+                    ));
                 }
             } else if !request.take_option(words)? {
                 return Err(words.unknown());
@@ -319,7 +321,7 @@ fn distinct_words(query: &Query) -> Result<Vec<(Word, TextFields)>, CommandError
         words[at].1 |= fields;
         if words.len() > WORDS_MAX || word.len() > Pattern::SCANNED_MAX {
             return Err(CommandError::fixed(
-                "FT.SPELLCHECK takes up to 1024 words of up to 256 bytes",
+                "SEARCH_LIMIT_OVER FT.SPELLCHECK takes up to 1024 words of up to 256 bytes",
             ));
         }
     }

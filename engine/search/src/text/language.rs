@@ -40,8 +40,13 @@ impl Language {
     }
 
     pub(crate) fn parse(name: &[u8]) -> Result<Language, CommandError> {
-        Language::named(name)
-            .ok_or_else(|| quoting("Invalid language: no such language `", name, "`"))
+        Language::named(name).ok_or_else(|| {
+            quoting(
+                "SEARCH_QUERY_BAD Invalid language: no such language `",
+                name,
+                "`",
+            )
+        })
     }
 
     pub(crate) fn name(self) -> &'static str {

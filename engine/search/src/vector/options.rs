@@ -111,7 +111,9 @@ impl VectorOptions {
         for [name, value] in pairs {
             let name = String::from_utf8_lossy(name).to_ascii_uppercase();
             let bad = |why: String| {
-                format!("Bad arguments for vector similarity {algorithm} index `{name}`: {why}")
+                format!(
+                    "SEARCH_PARSE_ARGS Bad arguments for vector similarity {algorithm} index `{name}`: {why}"
+                )
             };
             match (name.as_str(), &mut hnsw) {
                 ("TYPE", _) => component = Some(named(&COMPONENTS, value).map_err(bad)?),
@@ -141,12 +143,16 @@ impl VectorOptions {
                 ("TRAINING_THRESHOLD" | "REDUCE", Some(_)) => {
                     integer(value, 0..=*POSITIVE.end()).map_err(bad)?;
                 }
-                _ => return Err(format!("Bad arguments for algorithm {algorithm}: {name}")),
+                _ => {
+                    return Err(format!(
+                        "SEARCH_PARSE_ARGS Bad arguments for algorithm {algorithm}: {name}"
+                    ));
+                }
             }
         }
         let missing = |name| {
             format!(
-                "Missing mandatory parameter: cannot create {algorithm} index without specifying {name} argument"
+                "SEARCH_PARSE_ARGS Missing mandatory parameter: cannot create {algorithm} index without specifying {name} argument"
             )
         };
         let space = Space {
@@ -227,26 +233,28 @@ fn parse_algorithm(word: Option<&[u8]>) -> Result<(&'static str, Option<Hnsw>), 
         None => "Expected an argument, but none provided",
     };
     Err(format!(
-        "Bad arguments for vector similarity algorithm: {why}"
+        "SEARCH_PARSE_ARGS Bad arguments for vector similarity algorithm: {why}"
     ))
 }
 
 /// A number of words, and that many words as names and values.
 fn parse_pairs<'a, 'w>(words: &'a [&'w [u8]]) -> Result<&'a [[&'w [u8]; 2]], String> {
-    let bad = |why| format!("Bad arguments for vector similarity number of parameters: {why}");
+    let bad = |why| {
+        format!("SEARCH_PARSE_ARGS Bad arguments for vector similarity number of parameters: {why}")
+    };
     let Some((count, words)) = words.split_first() else {
         return Err(bad("Expected an argument, but none provided".into()));
     };
     let count = integer(count, 0..=*POSITIVE.end()).map_err(bad)?;
     if count % 2 == 1 {
         return Err(format!(
-            "Bad number of arguments for vector similarity index: got {count} but expected even number"
+            "SEARCH_PARSE_ARGS Bad number of arguments for vector similarity index: got {count} but expected even number"
         ));
     }
     match words.get(..count) {
         Some(words) => Ok(words.as_chunks().0),
         None => Err(format!(
-            "Expected {count} parameters but got {}",
+            "SEARCH_PARSE_ARGS Expected {count} parameters but got {}",
             words.len()
         )),
     }

@@ -25,7 +25,7 @@ impl VectorQuery {
     /// # Errors
     /// The message for the client.
     pub(crate) fn new(options: &VectorOptions, blob: &[u8]) -> Result<VectorQuery, String> {
-        const ERROR: &str = "Error parsing vector similarity query: query vector";
+        const ERROR: &str = "SEARCH_QUERY_BAD Error parsing vector similarity query: query vector";
         let (len, size) = (blob.len(), options.space.size());
         if len != size {
             return Err(format!(
@@ -49,7 +49,7 @@ impl VectorQuery {
             .find(|it| is(name, it));
         match tunes_graph.filter(|_| self.effort == 0) {
             Some(name) => Err(format!(
-                "Error parsing vector similarity parameters: Invalid option ({name})"
+                "SEARCH_OPTION_INVALID Error parsing vector similarity parameters: Invalid option ({name})"
             )),
             None => self.set(name, value),
         }
@@ -61,7 +61,11 @@ impl VectorQuery {
     /// The message for the client.
     pub(crate) fn set(&mut self, name: &[u8], value: &[u8]) -> Result<(), String> {
         let name = String::from_utf8_lossy(name).to_ascii_uppercase();
-        let error = |why| format!("Error parsing vector similarity parameters: {why} ({name})");
+        let error = |why| {
+            format!(
+                "SEARCH_OPTION_INVALID Error parsing vector similarity parameters: {why} ({name})"
+            )
+        };
         let invalid = || error("Invalid value was given");
         match name.as_str() {
             // FLAT needs neither, but RedisVL's hybrid queries have them whatever the field is.

@@ -11,7 +11,7 @@
 //! the next round only for the slots that are left, such as one that has changed hands meanwhile.
 //!
 //! If two shards have different [definitions](reprise_keyspace::module::definitions), all are asked again. So a shard's error,
-//! such as `No such index`, counts only when all have answered.
+//! such as `Index not found`, counts only when all have answered.
 //!
 //! `MIGRATE` takes keys only from the source of an open slot to its target. So the source is asked first, and then the
 //! target for all keys but those that have counted. Then the source is asked once more: the same config epoch shows that the

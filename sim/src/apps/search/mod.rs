@@ -210,7 +210,7 @@ impl SearchClient {
 
     fn on_reply(&mut self, env: &mut Context<'_>, node: u16, request: Request, reply: &Reply) {
         let is_error = reply.error_code().is_some();
-        let is_unknown = matches!(reply.error_code(), Some(b"No" | b"Unknown"));
+        let is_unknown = matches!(reply.error_code(), Some(b"SEARCH_INDEX_NOT_FOUND"));
         let is_json_query = self.form == Form::Json
             && matches!(request, Request::Search(_) | Request::SearchAndScan(_));
         let breach = match request {

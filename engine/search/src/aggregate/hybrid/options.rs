@@ -57,7 +57,9 @@ impl Hybrid {
             ));
         }
         if !words.take("SEARCH") {
-            return Err(CommandError::fixed("SEARCH keyword is required"));
+            return Err(CommandError::fixed(
+                "SEARCH_SYNTAX SEARCH keyword is required",
+            ));
         }
         (request.text, request.dialect) = (words.value("SEARCH")?, request.dialect.max(2));
         while take_name(words, &mut names[0])? || request.take_option(words)? {}
@@ -114,7 +116,7 @@ fn text_query(request: &Request<'_>, definition: &Definition) -> Result<Query, C
     match query.yields.is_empty() {
         true => Ok(query),
         false => Err(CommandError::fixed(
-            "Vector expressions are not allowed in the SEARCH and FILTER of FT.HYBRID",
+            "SEARCH_VECTOR_NOT_ALLOWED Vector expressions are not allowed in the SEARCH and FILTER of FT.HYBRID",
         )),
     }
 }
@@ -143,7 +145,11 @@ fn plan(
     for (at, (name, _)) in measures.iter().flatten().enumerate() {
         let is_taken = measures.iter().flatten().take(at).any(|it| it.0 == *name);
         if is_taken && *name != SCORE || definition.field(name).is_some() {
-            return Err(quoting("Property `", name, "` specified more than once"));
+            return Err(quoting(
+                "SEARCH_FIELD_DUP Property `",
+                name,
+                "` specified more than once",
+            ));
         }
     }
     Plan::new(
@@ -160,7 +166,9 @@ fn plan(
 fn take_name<'a>(words: &mut Words<'a>, name: &mut Option<&'a [u8]>) -> Result<bool, CommandError> {
     let is_next = words.take("YIELD_SCORE_AS");
     if is_next && name.replace(words.value("YIELD_SCORE_AS")?).is_some() {
-        return Err(CommandError::fixed("Duplicate YIELD_SCORE_AS argument"));
+        return Err(CommandError::fixed(
+            "SEARCH_PARAM_DUP Duplicate YIELD_SCORE_AS argument",
+        ));
     }
     Ok(is_next)
 }
@@ -186,7 +194,11 @@ fn combination<'a>(
     let method = words.value("COMBINE")?;
     let is_linear = is(method, "LINEAR");
     if !is_linear && !is(method, "RRF") {
-        return Err(quoting("Invalid value for COMBINE: `", method, "`"));
+        return Err(quoting(
+            "SEARCH_SYNTAX Invalid value for COMBINE: `",
+            method,
+            "`",
+        ));
     }
     let has_count = words.peek().and_then(parse_i64).is_some();
     let own = &mut Words(if has_count {
@@ -212,8 +224,8 @@ fn combination<'a>(
         _ if !is_linear => Fusion::ReciprocalRank(constant),
         [None, None] => Fusion::Linear(DEFAULT_WEIGHTS),
         [Some(alpha), Some(beta)] => Fusion::Linear([alpha, beta]),
-        [None, _] => return Err(CommandError::fixed("Missing value for ALPHA")),
-        [_, None] => return Err(CommandError::fixed("Missing value for BETA")),
+        [None, _] => return Err(CommandError::fixed("SEARCH_SYNTAX Missing value for ALPHA")),
+        [_, None] => return Err(CommandError::fixed("SEARCH_SYNTAX Missing value for BETA")),
     };
     Ok((fusion, window))
 }
@@ -225,7 +237,7 @@ impl<'a> Similarity<'a> {
     ) -> Result<Similarity<'a>, CommandError> {
         if !words.take("VSIM") {
             return Err(if words.is_empty() {
-                CommandError::fixed("VSIM keyword is required")
+                CommandError::fixed("SEARCH_SYNTAX VSIM keyword is required")
             } else {
                 words.unknown()
             });
@@ -274,9 +286,13 @@ impl<'a> Similarity<'a> {
                     .push((words.value("VSIM")?, words.value("VSIM")?));
             }
         }
-        has_it
-            .then_some(())
-            .ok_or_else(|| quoting("Missing required argument ", required.as_bytes(), ""))
+        has_it.then_some(()).ok_or_else(|| {
+            quoting(
+                "SEARCH_PARSE_ARGS Missing required argument ",
+                required.as_bytes(),
+                "",
+            )
+        })
     }
 
     fn take_filter(&mut self, words: &mut Words<'a>) -> Outcome {
@@ -317,13 +333,21 @@ impl<'a> Similarity<'a> {
             .field_number(self.field)
             .map(|at| (at, &definition.fields[at].kind));
         let Some((field, FieldKind::Vector(options))) = found else {
-            return Err(quoting("Expected a VECTOR field `", self.field, "`"));
+            return Err(quoting(
+                "SEARCH_SYNTAX Expected a VECTOR field `",
+                self.field,
+                "`",
+            ));
         };
         let name = self.vector.strip_prefix(b"$");
         let vector = match (name, name.and_then(|name| request.params.get(name))) {
             (_, Some(bytes)) => VectorQuery::new(options, bytes).map_err(CommandError::text),
             (None, _) => VectorQuery::new(options, self.vector).map_err(CommandError::text),
-            (Some(name), None) => Err(quoting("No such parameter `", name, "`")),
+            (Some(name), None) => Err(quoting(
+                "SEARCH_PARAM_NOT_FOUND No such parameter `",
+                name,
+                "`",
+            )),
         };
         let mut vector = vector?;
         for (option, value) in &self.options {

@@ -83,7 +83,7 @@ impl<'a> Options<'a> {
         page.with_content &= options.returned.as_ref().is_none_or(|it| !it.is_empty());
         match page.explains_scores && !page.with_scores {
             true => Err(CommandError::fixed(
-                "EXPLAINSCORE must be accompanied with WITHSCORES",
+                "SEARCH_PARSE_ARGS EXPLAINSCORE must be accompanied with WITHSCORES",
             )),
             false => Ok(options),
         }
@@ -99,7 +99,9 @@ impl<'a> Options<'a> {
             self.take_returned(words.list("RETURN")?)?;
         } else if words.take("SORTBY") {
             if self.sort_by.replace(words.value("SORTBY")?).is_some() {
-                return Err(CommandError::fixed("Multiple SORTBY steps are not allowed"));
+                return Err(CommandError::fixed(
+                    "SEARCH_PARSE_ARGS Multiple SORTBY steps are not allowed",
+                ));
             }
             page.is_descending = !words.take("ASC") && words.take("DESC");
         } else if words.take("WITHSCORES") {
@@ -135,7 +137,11 @@ impl<'a> Options<'a> {
         } else if words.take("FORMAT") {
             let format = words.value("FORMAT")?;
             if !is(format, "STRING") {
-                return Err(quoting("FORMAT ", format, " is not supported"));
+                return Err(quoting(
+                    "SEARCH_PARSE_ARGS FORMAT ",
+                    format,
+                    " is not supported",
+                ));
             }
         } else {
             // The total is always exact.
@@ -145,8 +151,9 @@ impl<'a> Options<'a> {
     }
 
     fn take_returned(&mut self, list: &'a [&'a [u8]]) -> Outcome {
-        const NO_NAME: CommandError =
-            CommandError::fixed("RETURN path AS name - must be accompanied with NAME");
+        const NO_NAME: CommandError = CommandError::fixed(
+            "SEARCH_PARSE_ARGS RETURN path AS name - must be accompanied with NAME",
+        );
         let (list, returned) = (&mut Words(list), self.returned.insert(Vec::new()));
         while let Some(field) = list.next() {
             let name = if list.take("AS") {
@@ -166,7 +173,7 @@ impl<'a> Options<'a> {
         self.filters.push((field, filter));
         match self.filters.len() > FILTERS_MAX {
             true => Err(CommandError::fixed(
-                "FILTER and GEOFILTER are given more than 64 times",
+                "SEARCH_LIMIT_OVER FILTER and GEOFILTER are given more than 64 times",
             )),
             false => Ok(()),
         }
@@ -176,7 +183,7 @@ impl<'a> Options<'a> {
     pub(crate) fn limit(&mut self, most: u64) -> Outcome {
         let exceeds = |what| {
             Err(CommandError::text(format!(
-                "{what} exceeds maximum of {most}"
+                "SEARCH_LIMIT_OVER {what} exceeds maximum of {most}"
             )))
         };
         match self.page {

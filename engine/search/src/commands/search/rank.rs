@@ -93,8 +93,13 @@ impl Order {
                 options.page.is_descending,
             )),
         };
-        (named(written).or_else(|| named(written.strip_prefix(b"@")?)))
-            .ok_or_else(|| quoting("Property `", written, "` not loaded nor in schema"))
+        (named(written).or_else(|| named(written.strip_prefix(b"@")?))).ok_or_else(|| {
+            quoting(
+                "SEARCH_PROP_NOT_FOUND Property `",
+                written,
+                "` not loaded nor in schema",
+            )
+        })
     }
 
     /// The first `count` hits. It takes the matches out of `hits`.

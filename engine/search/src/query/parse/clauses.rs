@@ -102,7 +102,7 @@ impl<'a> Parser<'a> {
         match field.indexes_missing {
             true => Ok(Some(Kind::Missing(at).into())),
             false => Err(quoting(
-                "'ismissing' requires field '",
+                "SEARCH_SYNTAX 'ismissing' requires field '",
                 &field.name,
                 "' to be defined with 'INDEXMISSING'",
             )),
@@ -231,7 +231,11 @@ impl<'a> Parser<'a> {
         let Some((at, &FieldKind::Shape(surface))) = field.map(|(at, it)| (at, &it.kind)) else {
             return Ok(Some(Kind::Nothing.into()));
         };
-        let invalid = |why| CommandError::text(format!("Error querying geoshape index: {why}"));
+        let invalid = |why| {
+            CommandError::text(format!(
+                "SEARCH_VALUE_BAD Error querying geoshape index: {why}"
+            ))
+        };
         let shape = Shape::parse(text, surface).map_err(invalid)?;
         Ok(Some(Kind::Shapes(at, relation, shape.into()).into()))
     }
@@ -253,7 +257,9 @@ fn or_nothing(field: Option<(usize, &Field)>, kind: impl FnOnce(usize) -> Kind) 
 impl Range {
     fn new(min: (f64, bool), max: (f64, bool)) -> Result<Range, CommandError> {
         match min.0 > max.0 {
-            true => Err(CommandError::fixed("Invalid numeric range (min > max)")),
+            true => Err(CommandError::fixed(
+                "SEARCH_SYNTAX Invalid numeric range (min > max)",
+            )),
             false => Ok(Range { min, max }),
         }
     }
@@ -266,8 +272,8 @@ impl Range {
             value.map(|value| (value, excluded.is_none()))
         };
         Range::new(
-            end(min, "Bad lower range: ")?,
-            end(max, "Bad upper range: ")?,
+            end(min, "SEARCH_PARSE_ARGS Bad lower range: ")?,
+            end(max, "SEARCH_PARSE_ARGS Bad upper range: ")?,
         )
     }
 }
@@ -278,12 +284,15 @@ pub(crate) fn circle(
     unit: &[u8],
 ) -> Result<Area, CommandError> {
     let unit = UNITS.iter().find(|it| is(unit, it.0)).map(|it| it.1);
-    let unit = unit.ok_or(CommandError::fixed("Invalid GeoFilter unit"))?;
+    let unit = unit.ok_or(CommandError::fixed("SEARCH_SYNTAX Invalid GeoFilter unit"))?;
     if radius <= 0.0 {
-        return Err(CommandError::fixed("Invalid GeoFilter radius"));
+        return Err(CommandError::fixed(
+            "SEARCH_SYNTAX Invalid GeoFilter radius",
+        ));
     }
-    let centre =
-        position(longitude, latitude).ok_or(CommandError::fixed("Invalid GeoFilter lat/lon"))?;
+    let centre = position(longitude, latitude).ok_or(CommandError::fixed(
+        "SEARCH_SYNTAX Invalid GeoFilter lat/lon",
+    ))?;
     let form = Form::Circle { radius };
     Ok(Area { centre, form, unit })
 }

@@ -52,7 +52,8 @@ const DEPTH_MAX: usize = 128;
 /// The highest tree. Other functions call themselves for each of its levels.
 const HEIGHT_MAX: usize = 3 * DEPTH_MAX;
 
-const TOO_DEEP: CommandError = CommandError::fixed("The query is nested more than 128 deep");
+const TOO_DEEP: CommandError =
+    CommandError::fixed("SEARCH_SYNTAX The query is nested more than 128 deep");
 
 /// `None` stands for stop words, which are left out.
 type Parsed = Result<Option<Node>, CommandError>;
@@ -82,7 +83,9 @@ impl Query {
         definition: &Definition,
     ) -> Result<Query, CommandError> {
         if request.text.len() > TEXT_MAX {
-            return Err(CommandError::fixed("The query is longer than 8 MiB"));
+            return Err(CommandError::fixed(
+                "SEARCH_LIMIT_OVER The query is longer than 8 MiB",
+            ));
         }
         let mut parser = Parser {
             request,
@@ -243,7 +246,9 @@ impl Parser<'_> {
     fn count_node(&mut self) -> Result<(), CommandError> {
         self.nodes += 1;
         match self.nodes > NODES_MAX {
-            true => Err(CommandError::fixed("The query has more than 262144 terms")),
+            true => Err(CommandError::fixed(
+                "SEARCH_LIMIT_OVER The query has more than 262144 terms",
+            )),
             false => Ok(()),
         }
     }
@@ -257,7 +262,13 @@ impl Parser<'_> {
         let Some(node) = node else { return Ok(()) };
         let invalid = || {
             let (name, value) = (shown(name), shown(value));
-            CommandError::showing(&[b"Invalid value (", value, b") for `", name, b"`"])
+            CommandError::showing(&[
+                b"SEARCH_SYNTAX Invalid value (",
+                value,
+                b") for `",
+                name,
+                b"`",
+            ])
         };
         let boolean = || match &value.to_ascii_lowercase()[..] {
             b"true" | b"1" => Ok(true),
@@ -287,7 +298,9 @@ impl Parser<'_> {
                     .iter()
                     .any(|(_, fields)| fields & phonetic == 0)
             {
-                return Err(CommandError::fixed("field does not support phonetics"));
+                return Err(CommandError::fixed(
+                    "SEARCH_QUERY_BAD field does not support phonetics",
+                ));
             }
             node.set_phonetic(is_wanted);
         } else if let Kind::Vectors {
@@ -302,7 +315,11 @@ impl Parser<'_> {
                     .map_err(CommandError::text)?,
             }
         } else {
-            return Err(quoting("Invalid attribute ", name, ""));
+            return Err(quoting(
+                "SEARCH_OPTION_INVALID Invalid attribute ",
+                name,
+                "",
+            ));
         }
         Ok(())
     }

@@ -101,11 +101,11 @@ impl<'a> Parser<'a> {
 
     pub(super) fn value_of(&mut self, name: &[u8]) -> Result<&'a [u8], CommandError> {
         let value = (self.request.params.get(name).copied())
-            .ok_or_else(|| quoting("No such parameter `", name, "`"))?;
+            .ok_or_else(|| quoting("SEARCH_PARAM_NOT_FOUND No such parameter `", name, "`"))?;
         self.substituted += value.len();
         match self.substituted > SUBSTITUTED_MAX {
             true => Err(CommandError::fixed(
-                "The query's parameters are longer than 16 MiB",
+                "SEARCH_LIMIT_OVER The query's parameters are longer than 16 MiB",
             )),
             false => Ok(value),
         }
@@ -140,7 +140,7 @@ impl<'a> Parser<'a> {
         match parse_f64(&text) {
             Some(number) => Ok(if is_negated { -number } else { number }),
             None if is_parameter => Err(quoting(
-                "Invalid numeric value (",
+                "SEARCH_NUMERIC_VALUE_INVALID Invalid numeric value (",
                 &text,
                 ") for a parameter",
             )),
@@ -187,7 +187,7 @@ impl<'a> Parser<'a> {
             0 => (before.rsplit(|it| !begins_word(*it))).find(|word| !word.is_empty()),
             len => Some(&rest[..len]),
         };
-        let start = format!("{what} at offset {offset} near ");
+        let start = format!("SEARCH_SYNTAX {what} at offset {offset} near ");
         quoting(&start, near.unwrap_or_default(), "")
     }
 }

@@ -13,7 +13,7 @@ use crate::text::{Language, Pattern, Word, begins_word, lower_case, normalized, 
 const EDITS_MAX: usize = 3;
 
 pub(super) const EMPTY_IS_NOT_INDEXED: CommandError = CommandError::fixed(
-    "Use `INDEXEMPTY` in field creation in order to index and query for empty strings",
+    "SEARCH_SYNTAX Use `INDEXEMPTY` in field creation in order to index and query for empty strings",
 );
 
 impl<'a> Parser<'a> {
@@ -190,7 +190,7 @@ pub(super) fn checked(pattern: Pattern) -> Result<Pattern, CommandError> {
             if text.len() > Pattern::SCANNED_MAX =>
         {
             Err(CommandError::fixed(
-                "An infix, wildcard or fuzzy term is longer than 256 bytes",
+                "SEARCH_LIMIT_OVER An infix, wildcard or fuzzy term is longer than 256 bytes",
             ))
         }
         _ => Ok(pattern),

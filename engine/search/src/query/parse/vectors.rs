@@ -18,7 +18,7 @@ use crate::words::quoting;
 const YIELDS_MAX: usize = 64;
 
 pub(super) const NAMED_TWICE: CommandError =
-    CommandError::fixed("Distance field was specified twice for vector query");
+    CommandError::fixed("SEARCH_FIELD_DUP Distance field was specified twice for vector query");
 
 impl Parser<'_> {
     /// What follows `=>`.
@@ -30,8 +30,13 @@ impl Parser<'_> {
             return Err(self.error_at(start, "Syntax error"));
         }
         let k = self.argument()?;
-        let k = (parse_i64(&k).and_then(|it| usize::try_from(it).ok()))
-            .ok_or_else(|| quoting("Invalid numeric value (", &k, ") for the K of KNN"))?;
+        let k = (parse_i64(&k).and_then(|it| usize::try_from(it).ok())).ok_or_else(|| {
+            quoting(
+                "SEARCH_NUMERIC_VALUE_INVALID Invalid numeric value (",
+                &k,
+                ") for the K of KNN",
+            )
+        })?;
         let named = self.field_name(b"@")?;
         let (field, mut vector) = self.vector(named)?;
         let mut options = Vec::new();
@@ -63,7 +68,7 @@ impl Parser<'_> {
         let radius = self.number()?;
         if radius < 0.0 {
             return Err(CommandError::fixed(
-                "Error parsing vector similarity query: negative radius given in a range query",
+                "SEARCH_QUERY_BAD Error parsing vector similarity query: negative radius given in a range query",
             ));
         }
         let (field, vector) = self.vector(named)?;
@@ -91,14 +96,22 @@ impl Parser<'_> {
     /// Notes the name of a distance, and returns its index.
     pub(super) fn add_yield(&mut self, name: &[u8]) -> Result<usize, CommandError> {
         if self.definition.field(name).is_some() {
-            return Err(quoting("Property `", name, "` already exists in schema"));
+            return Err(quoting(
+                "SEARCH_INDEX_EXISTS Property `",
+                name,
+                "` already exists in schema",
+            ));
         }
         if self.yields.iter().any(|it| **it == *name) {
-            return Err(quoting("Property `", name, "` specified more than once"));
+            return Err(quoting(
+                "SEARCH_FIELD_DUP Property `",
+                name,
+                "` specified more than once",
+            ));
         }
         if self.yields.len() == YIELDS_MAX {
             return Err(CommandError::fixed(
-                "The query yields more than 64 distances",
+                "SEARCH_LIMIT_OVER The query yields more than 64 distances",
             ));
         }
         self.yields.push(name.into());

@@ -101,9 +101,9 @@ fn the_dialects_bind_differently() {
         ("~x y", "OPTIONAL { INTERSECT { x y } }", "INTERSECT { OPTIONAL { x } y }"),
         ("@a:x y", "@a:INTERSECT { @a:x @a:y }", "INTERSECT { @a:x y }"),
         ("@a:x @b:y", "INTERSECT { @a:x @b:y }", "INTERSECT { @a:x @b:y }"),
-        ("@z:x", "@NULL:x", "Unknown field at offset 0 near z"),
-        ("@a:[1 2]", "<empty>", "Expected a NUMERIC field at offset 0 near a"),
-        ("$w", "Syntax error at offset 0 near", "dog"),
+        ("@z:x", "@NULL:x", "SEARCH_SYNTAX Unknown field at offset 0 near z"),
+        ("@a:[1 2]", "<empty>", "SEARCH_SYNTAX Expected a NUMERIC field at offset 0 near a"),
+        ("$w", "SEARCH_SYNTAX Syntax error at offset 0 near", "dog"),
     ] {
         assert_eq!((&tree(text, 1)[..], &tree(text, 2)[..]), (first, second), "{text}");
     }

@@ -87,22 +87,22 @@ fn loaded_values_are_as_their_keys_have_them() {
 fn mistakes_and_limits_are_named() {
     talk(
         &mut shop(),
-        "FT.AGGREGATE i * SORTBY 1 @note => -Property `note` not loaded nor in schema
-         FT.AGGREGATE i * GROUPBY 1 @brand APPLY @price AS p => -Property `price` not loaded nor in pipeline
-         FT.AGGREGATE i * GROUPBY 2 @brand @brand => -Property `brand` specified more than once
-         FT.AGGREGATE i * GROUPBY 0 REDUCE MODE 1 @price => -No such reducer: MODE
-         FT.AGGREGATE i * GROUPBY 0 REDUCE QUANTILE 2 @price 2 => -Percentage must be…
-         FT.AGGREGATE i * GROUPBY 0 LOAD 1 @price => -LOAD cannot be applied…
-         FT.AGGREGATE i * LIMIT 0 -1 => -Bad arguments for LIMIT…
-         FT.AGGREGATE i * LOAD 3 a => -Bad arguments for LOAD…
+        "FT.AGGREGATE i * SORTBY 1 @note => -SEARCH_PROP_NOT_FOUND Property `note` not loaded nor in schema
+         FT.AGGREGATE i * GROUPBY 1 @brand APPLY @price AS p => -SEARCH_PROP_NOT_FOUND Property `price` not loaded nor in pipeline
+         FT.AGGREGATE i * GROUPBY 2 @brand @brand => -SEARCH_FIELD_DUP Property `brand` specified more than once
+         FT.AGGREGATE i * GROUPBY 0 REDUCE MODE 1 @price => -SEARCH_REDUCER_NOT_FOUND No such reducer: MODE
+         FT.AGGREGATE i * GROUPBY 0 REDUCE QUANTILE 2 @price 2 => -SEARCH_PARSE_ARGS Percentage must be…
+         FT.AGGREGATE i * GROUPBY 0 LOAD 1 @price => -SEARCH_QUERY_BAD LOAD cannot be applied…
+         FT.AGGREGATE i * LIMIT 0 -1 => -SEARCH_PARSE_ARGS Bad arguments for LIMIT…
+         FT.AGGREGATE i * LOAD 3 a => -SEARCH_PARSE_ARGS Bad arguments for LOAD…
          FT.AGGREGATE i * GROUPBY 1 brand => …Unknown property `brand`
          FT.AGGREGATE i * SORTBY 1 price => …requires '@' prefix
          FT.AGGREGATE i * SORTBY 1 @price SORTBY 1 @brand => …Multiple SORTBY steps
          FT.AGGREGATE i * APPLY @brand*2 AS x => …Invalid numeric value
          FT.CREATE j FILTER 1<@price<9 SCHEMA price NUMERIC => …Syntax error at offset 8
-         FT.AGGREGATE i * OTHER => -Unknown argument `OTHER`
+         FT.AGGREGATE i * OTHER => -SEARCH_ARG_UNRECOGNIZED Unknown argument `OTHER`
          CONFIG SET search-max-aggregate-groups 2 search-max-aggregate-results 3
-         FT.AGGREGATE i * GROUPBY 1 @brand => -The aggregation has more than 2 groups…
+         FT.AGGREGATE i * GROUPBY 1 @brand => -SEARCH_LIMIT_OVER The aggregation has more than 2 groups…
          FT.AGGREGATE i * LOAD 1 @__key => 4 __key a __key b __key c
          FT.AGGREGATE i * LIMIT 0 4 => …LIMIT exceeds maximum of 3
          FT.AGGREGATE i * SORTBY 1 @price MAX 1 => 4 price 2.5",
@@ -135,7 +135,7 @@ fn the_filter_of_an_index_decides_at_each_write() {
          HSET a price 11
          HSET d price 0
          FT.AGGREGATE cheap * LOAD 1 @__key => 1 __key d
-         FT.CREATE bad FILTER '@price <' SCHEMA name TEXT => -Syntax error at offset 8…",
+         FT.CREATE bad FILTER '@price <' SCHEMA name TEXT => -SEARCH_EXPR Syntax error at offset 8…",
     );
 }
 
@@ -229,7 +229,7 @@ fn long_names_count_for_each_row() {
     let reply = node.run(&format!(
         "FT.AGGREGATE i * {steps} WITHCURSOR COUNT 1 PARAMS 2 items {items}"
     ));
-    assert!(reply.starts_with("-The aggregation needs more than 1 GB"));
+    assert!(reply.starts_with("-SEARCH_LIMIT_OVER The aggregation needs more than 1 GB"));
 }
 
 #[test]
@@ -239,7 +239,7 @@ fn a_cursor_ends_when_it_is_idle_deleted_or_without_its_index() {
     let [idle, deleted, dropped] = ["MAXIDLE 1000.0", "", ""].map(|options| open(node, options));
     talk(
         node,
-        "FT.AGGREGATE i * WITHCURSOR => -INDEX_CURSOR_LIMIT of 3…",
+        "FT.AGGREGATE i * WITHCURSOR => -SEARCH_LIMIT_OVER INDEX_CURSOR_LIMIT of 3…",
     );
     for _ in 0..2 {
         node.advance(700);

@@ -90,8 +90,8 @@ fn indexes_belong_to_their_database() {
          SELECT 4
          FT.SEARCH a x NOCONTENT => 1 k
          FLUSHDB
-         FT.SEARCH a x => -No such index a
-         FT.INFO i => -Unknown index name
+         FT.SEARCH a x => -SEARCH_INDEX_NOT_FOUND Index not found: a
+         FT.INFO i => -SEARCH_INDEX_NOT_FOUND Index not found: i
          FT.CREATE i SCHEMA t TEXT => OK",
     );
 }
@@ -103,22 +103,22 @@ fn aliases_and_fields_are_added_and_refusals_change_nothing() {
         "HSET k t x n 5
          FT.CREATE i SCHEMA t TEXT
          FT.CREATE j SCHEMA t TAG
-         FT.CREATE i SCHEMA u TEXT => -Index already exists
+         FT.CREATE i SCHEMA u TEXT => -SEARCH_INDEX_EXISTS Index already exists
          FT._CREATEIFNX i SCHEMA u TEXT => OK
          FT.ALIASADD a i => OK
-         FT.ALIASADD a j => -Alias already exists
-         FT.ALIASADD j i => -Alias conflicts…
-         FT.ALIASADD b a => -Unknown index name…
-         FT.CREATE a SCHEMA t TEXT => -Index already exists
-         FT.ALTER a SCHEMA ADD n NUMERIC t TAG => -Duplicate field…
+         FT.ALIASADD a j => -SEARCH_INDEX_EXISTS Alias already exists
+         FT.ALIASADD j i => -SEARCH_ALIAS_CONFLICT Alias conflicts…
+         FT.ALIASADD b a => -SEARCH_INDEX_NOT_FOUND Unknown index name…
+         FT.CREATE a SCHEMA t TEXT => -SEARCH_INDEX_EXISTS Index already exists
+         FT.ALTER a SCHEMA ADD n NUMERIC t TAG => -SEARCH_QUERY_BAD Duplicate field…
          FT.ALTER a SCHEMA ADD n NUMERIC => OK
          FT.SEARCH a '@n:[5 5]' NOCONTENT => 1 k
          FT.ALIASUPDATE a j => OK
          FT.ALIASLIST j => a
-         FT.DROPINDEX a NOW => -Unknown argument
+         FT.DROPINDEX a NOW => -SEARCH_ARG_UNRECOGNIZED Unknown argument
          FT.DROPINDEX a => OK
          FT.ALIASDEL a => -Alias does not exist
-         FT.DROPINDEX j => -Unknown Index name
+         FT.DROPINDEX j => -SEARCH_INDEX_NOT_FOUND Index not found: j
          FT.INFO i more => -ERR wrong number of arguments…
          FT.ALIASADD a i _KEEP => -ERR wrong number of arguments…
          FT._LIST => i
@@ -306,7 +306,10 @@ fn a_query_that_times_out_fails() {
         node,
         "FT.CREATE i SCHEMA t TEXT\nFT.SEARCH i * LIMIT 0 0 => 1000",
     );
-    for (option, reply) in [("TIMEOUT 5", "-Timeout limit was reached"), ("", "1000 k")] {
+    for (option, reply) in [
+        ("TIMEOUT 5", "-SEARCH_TIMEOUT Timeout limit was reached"),
+        ("", "1000 k"),
+    ] {
         node.hold = true;
         assert_eq!(
             node.run(&format!("FT.SEARCH i word* LIMIT 0 500 {option}")),

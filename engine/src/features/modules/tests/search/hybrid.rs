@@ -58,14 +58,14 @@ fn the_newer_forms_are_understood() {
 fn mistakes_are_named() {
     talk(
         &mut shop(),
-        "FT.HYBRID i VSIM @v d SEARCH red => -SEARCH keyword is required
-         FT.HYBRID i SEARCH red VSIM @name d => -Expected a VECTOR field `name`
-         FT.HYBRID i SEARCH red VSIM @v $v => -No such parameter `v`
-         FT.HYBRID i SEARCH red VSIM @v d KNN 0 => -Missing required argument K
-         FT.HYBRID i SEARCH red VSIM @v d COMBINE LINEAR 2 ALPHA 1 => -Missing value for BETA
-         FT.HYBRID i SEARCH red VSIM @v d COMBINE RRF 2 WINDOW 0 => -Bad arguments for WINDOW…
-         FT.HYBRID i SEARCH red YIELD_SCORE_AS s VSIM @v d COMBINE RRF 2 YIELD_SCORE_AS s => -Property `s` specified more than once
-         FT.HYBRID i SEARCH '*=>[KNN 1 @v $v]' VSIM @v $v PARAMS 2 v d => -Vector expressions are not allowed…
+        "FT.HYBRID i VSIM @v d SEARCH red => -SEARCH_SYNTAX SEARCH keyword is required
+         FT.HYBRID i SEARCH red VSIM @name d => -SEARCH_SYNTAX Expected a VECTOR field `name`
+         FT.HYBRID i SEARCH red VSIM @v $v => -SEARCH_PARAM_NOT_FOUND No such parameter `v`
+         FT.HYBRID i SEARCH red VSIM @v d KNN 0 => -SEARCH_PARSE_ARGS Missing required argument K
+         FT.HYBRID i SEARCH red VSIM @v d COMBINE LINEAR 2 ALPHA 1 => -SEARCH_SYNTAX Missing value for BETA
+         FT.HYBRID i SEARCH red VSIM @v d COMBINE RRF 2 WINDOW 0 => -SEARCH_PARSE_ARGS Bad arguments for WINDOW…
+         FT.HYBRID i SEARCH red YIELD_SCORE_AS s VSIM @v d COMBINE RRF 2 YIELD_SCORE_AS s => -SEARCH_FIELD_DUP Property `s` specified more than once
+         FT.HYBRID i SEARCH '*=>[KNN 1 @v $v]' VSIM @v $v PARAMS 2 v d => -SEARCH_VECTOR_NOT_ALLOWED Vector expressions are not allowed…
          FT.HYBRID i SEARCH red VSIM @v d WITHCURSOR => -SEARCH_PARSE_ARGS WITHCURSOR is not supported…",
     );
 }

@@ -37,10 +37,10 @@ fn a_reply_has_what_is_asked_for() {
          FT.SEARCH i wine NOCONTENT WITHSCORES EXPLAINSCORE => …words BM25 1.20 document score 1.00 wine: (1.20 = Weight 1.00 IDF 1.20…
          FT.SEARCH i 'red apple' RETURN 1 name RETURN 2 __key price LOAD 1 name WITHRAWIDS => 1 k9 1 __key k9 price 2.5
          FT.SEARCH i * LIMIT 1 0 => -SEARCH_LIMIT_OVER The `offset` of the LIMIT must be 0…
-         FT.SEARCH i * LIMIT 0 1000001 => -LIMIT exceeds maximum of 1000000
-         FT.SEARCH i * EXPLAINSCORE => -EXPLAINSCORE must be accompanied…
-         FT.SEARCH i * FORMAT EXPAND => -FORMAT EXPAND is not supported
-         FT.SEARCH i * FAST => -Unknown argument `FAST`
+         FT.SEARCH i * LIMIT 0 1000001 => -SEARCH_LIMIT_OVER LIMIT exceeds maximum of 1000000
+         FT.SEARCH i * EXPLAINSCORE => -SEARCH_PARSE_ARGS EXPLAINSCORE must be accompanied…
+         FT.SEARCH i * FORMAT EXPAND => -SEARCH_PARSE_ARGS FORMAT EXPAND is not supported
+         FT.SEARCH i * FAST => -SEARCH_ARG_UNRECOGNIZED Unknown argument `FAST`
          HELLO 3",
     );
     assert_eq!(
@@ -61,7 +61,7 @@ fn hits_are_sorted_by_any_field_or_distance() {
          FT.SEARCH i wine SORTBY price => 1 k11 price 9 name red wine maker castle v f
          HSET k11 brand own maker Maße
          FT.SEARCH i wine SORTBY brand WITHSORTKEYS => 1 k11 brand own name red wine…
-         FT.SEARCH i * SORTBY none => -Property `none` not loaded nor in schema
+         FT.SEARCH i * SORTBY none => -SEARCH_PROP_NOT_FOUND Property `none` not loaded nor in schema
          FT.SEARCH i '*=>[KNN 2 @v $v]' RETURN 1 __v_score PARAMS 2 v e DIALECT 2 => 2 k11 __v_score 1 k10 __v_score 4
          FT.SEARCH i '*=>[KNN 2 @v $v AS d]' NOCONTENT SORTBY price DESC PARAMS 2 v e DIALECT 2 => 2 k10 k11
          FT.SEARCH i 'wine=>[KNN 2 @v $v AS d]' PARAMS 2 v a DIALECT 2 => 1 k11 d 25 name red wine…
@@ -136,7 +136,7 @@ fn a_query_is_explained_and_profiled() {
          FT.PROFILE i SEARCH LIMITED QUERY appl* LIMIT 0 0 => …The number of iterators in the union is 2 Coordinator
          FT.PROFILE i AGGREGATE QUERY wine LOAD 1 price => 1 price 9 Shards Total profile time 0 Iterators profile Type TEXT…
          FT.PROFILE i SEARCH red NOCONTENT => -The QUERY keyword is expected
-         FT.TAGVALS i price => -Not a tag field",
+         FT.TAGVALS i price => -SEARCH_ATTR_BAD Not a tag field",
     );
 }
 

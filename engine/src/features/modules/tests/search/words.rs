@@ -16,7 +16,7 @@ fn synonyms_apply_to_the_documents_that_exist() {
          FT.AGGREGATE i man LOAD 1 __key => 1 __key b
          DEBUG RELOAD
          FT.SYNDUMP i => boy male young child young man male
-         FT.SYNUPDATE none g a b => -Unknown index name",
+         FT.SYNUPDATE none g a b => -SEARCH_INDEX_NOT_FOUND Index not found: none",
     );
 }
 
