@@ -15,7 +15,7 @@
 //! REPLCONF listening-port n              +OK (errors are ignored)
 //! REPLCONF ip-address a (if configured)  +OK (errors are ignored)
 //! REPLCONF capa eof capa psync2 …        +OK (errors are ignored)
-//! REPLCONF capa … version 9.0.0          +OK (errors are ignored: Redis does not know this option)
+//! REPLCONF capa … version 9.2.0          +OK (errors are ignored: Redis does not know this option)
 //! REPLCONF data-end n                    +OK (errors are ignored); only sent if just keepalives follow offset n
 //! REPLCONF GROUP report                  only from a member of a [group](super::group)
 //! PSYNC id offset+1  or  PSYNC ? -1      +CONTINUE [id [data-end]], +FULLRESYNC id offset, an error, or the offer

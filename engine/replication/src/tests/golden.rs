@@ -20,7 +20,7 @@ const STREAMED: &str = include_str!("golden/streamed.txt");
 const FILE: &str = include_str!("golden/file.txt");
 
 const VERSION: &[u8] =
-    b"*5\r\n$8\r\nREPLCONF\r\n$4\r\ncapa\r\n$14\r\nall-hash-times\r\n$7\r\nversion\r\n$5\r\n9.0.0\r\n";
+    b"*5\r\n$8\r\nREPLCONF\r\n$4\r\ncapa\r\n$14\r\nall-hash-times\r\n$7\r\nversion\r\n$5\r\n9.2.0\r\n";
 
 pub(crate) enum Line {
     Cut,
