@@ -325,8 +325,9 @@ impl Clients {
         }
     }
 
-    /// Holds a session's replies until the journal is durable up to `offset`; offsets must not decrease.
+    /// Holds a session's replies until the journal is durable up to `offset`, and those of all that were held before.
     pub fn hold(&mut self, conn: ConnId, offset: u64) {
+        let offset = (self.awaiting_journal.back()).map_or(offset, |last| offset.max(last.0));
         if self.awaiting_journal.back() != Some(&(offset, conn)) {
             self.awaiting_journal.push_back((offset, conn));
         }

@@ -95,9 +95,10 @@ pub(crate) fn has_own_section(session: &Session, name: &[u8]) -> bool {
     !asks_where_to_write(session) && SECTIONS_OF_PROCESS.iter().any(is_it)
 }
 
-/// Whether the client takes the role in INFO for where it may write.
+/// Whether the client takes the role in INFO for where it may write. That library also has its own in the connection's default name.
 pub(crate) fn asks_where_to_write(session: &Session) -> bool {
     session.lib_name.starts_with(b"SE.Redis")
+        || memchr::memmem::find(&session.name, b"(SE.Redis-").is_some()
 }
 
 /// What INFO needs.

@@ -47,7 +47,7 @@ pub(crate) fn apply(
     (session.db, session.out.resp3) = (profile.db, profile.resp3);
     (session.no_touch, session.no_evict) = (profile.no_touch, profile.no_evict);
     (session.name, session.lib_name) = (profile.name, profile.lib_name);
-    session.lib_ver = profile.lib_ver;
+    (session.lib_ver, session.fieldsets) = (profile.lib_ver, profile.fieldsets);
     authors::forget(&mut keyspace.effects, session.id);
     true
 }

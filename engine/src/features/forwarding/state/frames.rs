@@ -14,6 +14,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::acl::Acl;
+use crate::client::fieldsets::Fieldsets;
 use crate::client::{Scope, Session, alert};
 use crate::face::{Address, Listener};
 
@@ -126,6 +127,7 @@ pub(crate) struct Profile {
     pub name: Box<[u8]>,
     pub lib_name: Box<[u8]>,
     pub lib_ver: Box<[u8]>,
+    pub fieldsets: Fieldsets,
 }
 
 fn user_of<'a>(acl: &'a Acl, session: &Session) -> Option<&'a [u8]> {
@@ -143,6 +145,7 @@ impl Profile {
             name: session.name.clone(),
             lib_name: session.lib_name.clone(),
             lib_ver: session.lib_ver.clone(),
+            fieldsets: session.fieldsets.clone(),
         }
     }
 
@@ -152,7 +155,7 @@ impl Profile {
             && (self.no_touch, self.no_evict) == (session.no_touch, session.no_evict)
             && self.user.as_deref() == user_of(acl, session)
             && (&self.name, &self.lib_name) == (&session.name, &session.lib_name)
-            && self.lib_ver == session.lib_ver
+            && (&self.lib_ver, &self.fieldsets) == (&session.lib_ver, &session.fieldsets)
     }
 }
 

@@ -225,11 +225,16 @@ impl Engine {
             session.out.drop_held();
             match session.is(alert::MEMCACHED) {
                 true => memcached::refuse_connection(&mut session.out, UNCONFIRMED),
+                // (Only messages may have waited, and clients choke on a reply to nothing.)
+                false if session.is(alert::SUBSCRIBED) => {}
                 false => session.out.error(UNCONFIRMED),
             }
             session.set(alert::CLOSING, true);
             self.state.stats.error(UNCONFIRMED.as_bytes());
-            clients.queue_output(conn);
+            match session.out.pending() {
+                0 => clients.doom(conn),
+                _ => clients.queue_output(conn),
+            }
         }
     }
 

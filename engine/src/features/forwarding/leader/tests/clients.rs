@@ -149,6 +149,18 @@ fn a_transaction_may_change_its_connection() {
 }
 
 #[test]
+fn a_client_has_its_fieldsets_under_each_leader() {
+    let mut group = Group::new();
+    let [client, _] = group.clients();
+    assert_eq!(group.run(client, "HIMPORT PREPARE user name age"), "+OK");
+    for age in 0..3 {
+        let lines = format!("HIMPORT SET k user Ann {age}|HGET k age");
+        assert_eq!(group.run(client, &lines), format!("+OK $1 {age}"));
+        group.hand_over();
+    }
+}
+
+#[test]
 fn a_full_leader_refuses_a_write_when_it_is_queued() {
     let mut group = Group::new();
     let [client, other] = group.clients();

@@ -166,7 +166,7 @@ fn a_transaction_waits_until_its_member_knows_whether_a_watched_key_has_changed(
 }
 
 #[test]
-fn a_write_whose_receipt_was_lost_with_the_leader_closes_its_client() {
+fn a_write_that_has_reached_the_followers_without_its_mark_is_sent_again() {
     let mut group = Group::new();
     let clients = group.clients();
     group.deafen(Group::stream);
@@ -181,11 +181,9 @@ fn a_write_whose_receipt_was_lost_with_the_leader_closes_its_client() {
         group.trio.node(member).receive(end.1, &bytes[..write + 3]);
     }
     group.kill_leader();
-    for client in clients {
-        assert!(group.is_closed(client) && group.heard(client).is_empty());
-    }
-    let [reader, _] = group.clients();
-    assert_eq!(group.run(reader, "GET n"), "$1 1");
+    let mut replies = clients.map(|client| group.heard(client));
+    replies.sort();
+    assert_eq!(replies, [":1", ":2"]);
 }
 
 #[test]

@@ -99,3 +99,15 @@ fn a_subscription_during_an_election_gets_no_earlier_message() {
     let confirmation = "*3 $9 subscribe $4 news :1";
     assert_eq!(subscribers.map(|it| group.heard(it)), [confirmation; 2]);
 }
+
+#[test]
+fn a_subscriber_of_a_leader_without_a_majority_gets_no_reply_to_nothing() {
+    let mut group = Group::new();
+    let [subscriber, publisher] = [(); 2].map(|()| group.connect(group.leader));
+    group.run(subscriber, "SUBSCRIBE news");
+    group.trio.cut_off = Some(group.leader);
+    group.send(publisher, "SET a 1|PUBLISH news 1|SET b 1");
+    group.trio.node(group.leader).engine.invariants();
+    group.trio.advance(4000);
+    assert!(group.is_closed(subscriber) && group.heard(subscriber).is_empty());
+}
