@@ -5,7 +5,7 @@ use crate::request::Request;
 use crate::visible::{may_see, may_see_effect};
 use reprise_engine::changes::{Cause, Change, Effect, Protocol};
 use reprise_engine::undo::{Question, is_label};
-use reprise_record::past::{EventId, Filter, Order, Past, Point, RecordedChange, Target};
+use reprise_record::past::{EventId, Filter, Key, Order, Past, Point, RecordedChange, Target};
 use reprise_record::time;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -94,6 +94,14 @@ impl<'a> Selector<'a> {
                 keys.is_empty() && has_db(db) && rights.may_read_all(Some(db))
             }
         }
+    }
+
+    /// Whether the request is about a key because a write on this other one has changed it, as on the source of a compaction.
+    pub(crate) fn has_linked(&self, key: Key<'_>, written: &[u8]) -> bool {
+        self.has_target(Target::Key(Key {
+            name: written,
+            ..key
+        })) && may_see(&self.request.question.rights, Target::Key(key))
     }
 
     /// Lets pass at least all changes that have such a target.

@@ -60,6 +60,25 @@ fn a_destination_has_a_history_and_goes_back_alone_only_with_overwrite() {
 }
 
 #[test]
+fn a_destination_goes_back_if_only_its_source_is_named() {
+    for options in ["--client job --key raw", "--key r?w --to THEN"] {
+        let Some((server, mut conn)) = start() else {
+            return;
+        };
+        run(&mut conn, SERIES);
+        let (sums, then) = (conn.ok("TS.RANGE sums - +"), moment(&mut conn));
+        named(&server, "job").ok("TS.MADD raw 46 100 raw 55 6");
+        undo(&server, &options.replace("THEN", &then), "Restored: 2");
+        assert_eq!(conn.ok("TS.RANGE sums - +"), sums, "{options}");
+
+        named(&server, "job").ok("TS.ADD raw 55 6");
+        conn.ok("TS.ADD sums 100 1");
+        undo(&server, "--client job --key raw", "Left alone: 1");
+        assert_eq!(samples(&mut conn), [5, 6]);
+    }
+}
+
+#[test]
 fn a_destination_stays_if_its_source_does() {
     let Some((server, mut conn)) = start() else {
         return;
@@ -126,9 +145,13 @@ fn a_limited_user_neither_parts_a_series_from_a_hidden_one_nor_learns_its_name()
 }
 
 fn mentions_hidden(reply: &Value) -> bool {
+    mentions(reply, b"hidden")
+}
+
+pub(super) fn mentions(reply: &Value, word: &[u8]) -> bool {
     match reply {
-        Value::Array(items) => items.iter().any(mentions_hidden),
-        Value::Bulk(bytes) => bytes.windows(6).any(|it| it == b"hidden"),
+        Value::Array(items) => items.iter().any(|it| mentions(it, word)),
+        Value::Bulk(bytes) => bytes.windows(word.len()).any(|it| it == word),
         _ => false,
     }
 }

@@ -212,7 +212,14 @@ impl Pass {
                     .map(|(db, name)| Target::Key(Key { db: *db, name })),
             );
             let is_elsewhere = |it: &Target<'_>| matches!(it, Target::Key(key) if !share.has(*key));
-            targets.retain(|it| !is_elsewhere(it) && selector.has_target(*it));
+            let words =
+                (is_chosen && is_linked_write(effect)).then(|| effect.words().unwrap_or_default());
+            let is_linked = |it: &Target<'_>| match (*it, words.as_deref()) {
+                (Target::Key(key), Some(&[_, _, written])) => selector.has_linked(key, written),
+                (Target::Key(key), _) => linked.iter().any(|it| it.0 == key.db && it.1 == key.name),
+                _ => false,
+            };
+            targets.retain(|it| !is_elsewhere(it) && (selector.has_target(*it) || is_linked(it)));
             if targets.is_empty() {
                 continue;
             }
@@ -264,7 +271,14 @@ impl Pass {
                 }))
             };
             if let Ok(&[_, name, source]) = effect.words().as_deref()
-                && has(name)
+                && (has(name)
+                    || selector.has_linked(
+                        Key {
+                            db: effect.db,
+                            name,
+                        },
+                        source,
+                    ))
                 && !is_of_rename
             {
                 self.compactions.add(
