@@ -194,6 +194,33 @@ fn an_increment_is_taken_back_once() {
     assert_eq!(values(&mut conn, "m"), "101");
 }
 
+/// While nothing is recorded, the increments are taken back and others add as much.
+#[test]
+fn an_increment_is_not_taken_back_across_a_gap() {
+    let Some((server, mut conn)) = start() else {
+        return;
+    };
+    play(
+        &server,
+        "MSET alone 10 shared 10; HSET h n 10 f good; !INCR alone; !INCR shared; INCR shared; !HINCRBY h n 1; !HSET h f bad",
+    );
+    run(&mut conn, "HISTORY INFO; CONFIG SET record no");
+    until(SOON, "nothing is recorded", || {
+        conn.info("recording", "record_status") == "off"
+    });
+    run(
+        &mut conn,
+        "DECR alone; INCR alone; DECR shared; INCR shared; HINCRBY h n -1; HINCRBY h n 1; CONFIG SET record yes",
+    );
+    until(SOON, "it records again", || {
+        conn.info("recording", "record_status") == "recording"
+    });
+    let output = undo(&server, JOB, "Restored: 1. Deleted: 0. Left alone: 2");
+    assert!(output.contains("where the recording has a gap"), "{output}");
+    assert_eq!(values(&mut conn, "alone shared"), "11 12");
+    assert_eq!(read(&mut conn, "HMGET h n f"), "11 good");
+}
+
 #[test]
 fn a_limited_user_needs_the_rights_of_a_whole_undo_and_removals_work_on_a_full_server() {
     let Some((server, mut conn)) = start() else {

@@ -114,7 +114,8 @@ pub(crate) fn add(
         let request = selector.request;
         if request.to.is_none() && !request.overwrites {
             // This recording does not tell whether a key that has left was written at its new node.
-            let may_be_mixed = |it: &Track| it.is_mixed || it.left.is_some();
+            let may_be_mixed =
+                |it: &Track| it.is_mixed || it.left.is_some() || it.has_gap_after_increments;
             let is_known = |it: &Track| !it.may_have_arrived && !it.was_away_with_increments;
             let mixed = keys.extract_if(.., |(_, it)| may_be_mixed(it) && is_known(it));
             let whole = elements::add(past, (choice, pass), &Vec::from_iter(mixed), draft)?;
@@ -408,7 +409,11 @@ impl Planner<'_, '_> {
                 "its slot has been at another node, where its increments may have been taken back"
                     .into(),
             ),
-            Some(after) => self.later_write(track, after, end),
+            Some(after) => self.later_write(track, after, end).or_else(|| {
+                (track.has_gap_after_increments).then(|| {
+                    "its increments may have been taken back where the recording has a gap".into()
+                })
+            }),
             None => None,
         };
         // (A compaction that does not exist has no bucket to lose.)

@@ -64,6 +64,8 @@ pub(crate) struct Track {
     pub has_increments: bool,
     /// After that the key has been at another node, where an undo may have taken the increment back.
     pub was_away_with_increments: bool,
+    /// After that the recording has a gap, in which an undo may have. The number does not tell, since others may have added as much.
+    pub has_gap_after_increments: bool,
     /// The key has elements of chosen changes and of later writes, since nobody has replaced it after them.
     pub is_mixed: bool,
     /// A client has written it since the first chosen change; and before the last.
@@ -103,7 +105,7 @@ impl Track {
             Event::Gap(right) => {
                 let right = right.filter(|_| !self.has_arrived);
                 self.before = self.before.or(right.zip(right));
-                self.has_gap = true;
+                (self.has_gap, self.has_gap_after_increments) = (true, self.has_increments);
             }
             // Back again: what it has been through meanwhile is not recorded here.
             Event::Arrived if self.left.take().is_some() => {

@@ -209,7 +209,8 @@ impl Planner<'_> {
         // A string that nobody else is known to have written goes back whole, with memcached's flags.
         let is_fit = story.admits(&end) && (track.is_mixed || story.shape != Some(Shape::Text));
         let fit = is_fit.then_some(story);
-        let Some(outcome) = fit.and_then(|it| Outcome::of(it, &end, now_ms, draft.is_exact)) else {
+        let can_add = draft.is_exact && !track.has_gap_after_increments;
+        let Some(outcome) = fit.and_then(|it| Outcome::of(it, &end, now_ms, can_add)) else {
             return Ok(false);
         };
         let authors = self.authors.names();

@@ -22,6 +22,8 @@ struct Difference {
     wanted: Option<Content>,
     /// What is to be added to it, if that is all.
     amount: Option<Amount>,
+    /// Only increments are taken back, which may remove it.
+    is_counted: bool,
     obstacle: Option<Obstacle>,
     is_partial: bool,
 }
@@ -40,6 +42,7 @@ impl Difference {
             now,
             wanted,
             amount: excess.and_then(|it| Amount::ZERO.minus(it)),
+            is_counted: element.excess().is_some(),
             obstacle: element.obstacle,
             is_partial: element.is_partial,
         })
@@ -84,7 +87,7 @@ impl Outcome {
         let mut deadline = all.extract_if(.., |it| it.name.is_none()).next();
         for it in &mut all {
             let lacks_parent = shape == Shape::Document && !has_parent(end, &it.name);
-            if lacks_parent || it.amount.is_some() && !can_add {
+            if lacks_parent || it.is_counted && !can_add {
                 it.obstacle.get_or_insert(Obstacle::Untraced);
             }
         }
