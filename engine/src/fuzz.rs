@@ -25,6 +25,7 @@ use crate::cluster::{bus, conf};
 use crate::config::{Config, DataConfig};
 use crate::features::forwarding::state::{frames, receipts};
 use crate::features::settings::commands::apply;
+use crate::features::settings::commands::cluster::Summary;
 use crate::features::settings::state::record::Record;
 use crate::persistence::aof_reader::{CommandReader, Next};
 use crate::persistence::manifest::Manifest;
@@ -74,9 +75,12 @@ pub fn target(name: &str) -> Option<Target> {
 
 /// A record of a group's users and directives: it is written as it was read, and any value can be put into effect.
 pub fn settings(data: &[u8]) {
-    let Some(record) = Record::parse(data) else {
+    _ = Summary::parse(data);
+    let Some(record) = Record::parse(data).or_else(|| Record::parse_file(data)) else {
         return;
     };
+    let reread = Record::parse_file(record.file_text().as_bytes());
+    assert_eq!(reread.map(|it| it.entries).as_ref(), Some(&record.entries));
     assert_eq!(Record::parse(&record.text()).as_ref(), Some(&record));
     let now = Now {
         mono_us: 0,
@@ -84,6 +88,9 @@ pub fn settings(data: &[u8]) {
     };
     let state = &mut Engine::new(Config::default(), [0; 32], now).state;
     let users = state.acl.text();
+    let settings = &mut state.group.settings;
+    settings.store(settings.news_in(record.clone()));
+    assert_eq!(settings.news_in(record.clone()), Record::default());
     for record in [record, Record::NONE] {
         let items = state.group.settings.store(record);
         apply::put_into_effect(state, items);

@@ -224,9 +224,12 @@ fn a_user_has_no_more_rights_on_other_nodes() {
         node.ok("ACL SETUSER app on >a +@all ~{a}own");
         node.ok("CONFIG SET masteruser nodes masterauth n");
     }
-    cluster.nodes[0].ok("ACL SETUSER local on >l +@all ~{a}own");
     cluster.nodes[2].ok("SET a secret");
-    cluster.nodes[2].ok("ACL SETUSER default off");
+    for (at, rules) in [(0, "local on >l +@all ~{a}own"), (2, "default off")] {
+        let mut conn = cluster.nodes[at].conn();
+        conn.ok("CLIENT FORWARD OFF");
+        conn.ok(&format!("ACL SETUSER {rules}"));
+    }
     let mut conn = cluster.nodes[0].conn();
     conn.ok("AUTH app a");
     conn.ok("SET {a}own 1");

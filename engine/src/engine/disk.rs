@@ -32,6 +32,8 @@ pub(crate) enum DiskOwner {
     Boot,
     /// The cluster.
     Cluster,
+    /// The file of the cluster's users.
+    ClusterUsers,
     /// CONFIG REWRITE.
     ConfigFile,
     /// A group's `group.conf`.
@@ -67,13 +69,15 @@ impl DiskQueue {
     }
 }
 
-/// The steps of start-up before the data is loaded: the ACL file, nodes.conf.
+/// The steps of start-up before the data is loaded: the ACL file, the cluster's users, nodes.conf.
 #[derive(Debug)]
 pub(crate) enum Boot {
     /// Reading the users.
     Users,
     /// Locking nodes.conf.
     Lock,
+    /// Opening or reading the file of the cluster's users, which has this path.
+    ClusterUsers(String),
     /// Opening nodes.conf.
     Open,
     /// Reading nodes.conf.
@@ -119,6 +123,7 @@ impl Engine {
             Some(DiskOwner::Cluster) => {
                 self.with_cluster(now, |cluster| cluster.on_disk(now, result))
             }
+            Some(DiskOwner::ClusterUsers) => self.on_cluster_users_disk(now, result),
             Some(DiskOwner::ConfigFile) => self.on_config_file_reply(result),
             Some(DiskOwner::Group) => self.state.replication.on_group_disk(now, result),
             Some(DiskOwner::SyncFile) => self.on_sync_file_reply(now, result),
@@ -199,21 +204,51 @@ impl Engine {
             }
             Ok(_) => {}
         }
-        self.boot = Some(Boot::Open);
-        self.disk(
-            DiskOwner::Boot,
-            DiskRequest::Open {
-                file: BOOT_FILE,
-                path,
-                mode: OpenMode::Read,
-            },
-        );
+        match self.cluster_users_path() {
+            Some(path) => self.open_at_boot(Boot::ClusterUsers(path.clone()), path),
+            None => self.open_at_boot(Boot::Open, path),
+        }
+    }
+
+    fn open_at_boot(&mut self, step: Boot, path: String) {
+        let (file, mode) = (BOOT_FILE, OpenMode::Read);
+        self.boot = Some(step);
+        self.disk(DiskOwner::Boot, DiskRequest::Open { file, path, mode });
+    }
+
+    fn read_at_boot(&mut self, len: u64) {
+        let (file, offset, len) = (BOOT_FILE, 0, len.min(u64::from(u32::MAX)) as u32);
+        self.disk(DiskOwner::Boot, DiskRequest::Read { file, offset, len });
+    }
+
+    /// A node that cannot read this file does not start: it would accept passwords that were withdrawn.
+    fn on_cluster_users_reply(&mut self, path: &str, result: Result<DiskReply, DiskError>) {
+        let loaded = match result {
+            Ok(DiskReply::Opened { len }) => return self.read_at_boot(len),
+            Ok(DiskReply::Data(text)) => {
+                self.disk(DiskOwner::Nobody, DiskRequest::Close { file: BOOT_FILE });
+                self.load_cluster_users(Some(&text)).map_err(String::from)
+            }
+            Err(error) if error.kind != DiskErrorKind::NotFound => Err(error.message),
+            _ => self.load_cluster_users(None).map_err(String::from),
+        };
+        match loaded {
+            Ok(()) => self.open_at_boot(Boot::Open, self.state.config.cluster_config_file.clone()),
+            Err(why) => {
+                let text = alloc::format!("Loading the cluster's users from {path}: {why}");
+                self.state.log(LogLevel::Warning, text);
+                (self.state.pending.outbox).push_back(Effect::Exit { code: 1 });
+            }
+        }
     }
 
     fn on_boot_reply(&mut self, now: Now, result: Result<DiskReply, DiskError>) {
         let file = BOOT_FILE;
         if let Some(Boot::Lock) = self.boot {
             return self.cluster_locked(result);
+        }
+        if let Some(Boot::ClusterUsers(path)) = &self.boot {
+            return self.on_cluster_users_reply(&path.clone(), result);
         }
         if let (Some(Boot::Sync(_) | Boot::SyncSentinelFile), Err(error)) = (&self.boot, &result) {
             // A disk that cannot be written keeps nobody from starting.
@@ -226,15 +261,7 @@ impl Engine {
         let text = match (self.boot.take(), result) {
             (Some(Boot::Open), Ok(DiskReply::Opened { len })) => {
                 self.boot = Some(Boot::Read);
-                let len = len.min(u64::from(u32::MAX)) as u32;
-                return self.disk(
-                    DiskOwner::Boot,
-                    DiskRequest::Read {
-                        file,
-                        offset: 0,
-                        len,
-                    },
-                );
+                return self.read_at_boot(len);
             }
             (Some(Boot::Open), Err(error)) if error.kind == DiskErrorKind::NotFound => None,
             (Some(Boot::Read), Ok(DiskReply::Data(bytes))) => {

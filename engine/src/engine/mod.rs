@@ -217,6 +217,7 @@ impl Engine {
         };
         engine.take_client_ids_of_member();
         engine.confirm_logins();
+        engine.prepare_cluster_users();
         engine.boot();
         engine
     }

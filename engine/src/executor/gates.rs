@@ -28,6 +28,7 @@ use crate::features::replication::gate as replica_gate;
 use crate::features::replication::gate::Acknowledging;
 use crate::features::sentinel::gate as sentinel_gate;
 use crate::features::sentinel::gate::Strangers;
+use crate::features::settings::gate::awaits_round;
 use crate::features::tracking;
 
 /// The result of the checks.
@@ -170,7 +171,7 @@ fn check_session(
 /// The checks of a node of a cluster.
 #[inline]
 fn check_cluster(
-    state: &ServerState,
+    state: &mut ServerState,
     session: &Session,
     now: Now,
     command: &'static Command,
@@ -180,6 +181,16 @@ fn check_cluster(
     let verdict = if redirect::is_plainly_local(cluster, config, session, now, (command, request)) {
         debug_assert!(redirect::check(&Routing!(state), session, now, command, request).is_none());
         None
+    } else if command.is(flag::ADMIN | flag::EXEC)
+        && awaits_round(
+            (cluster, &state.index),
+            &mut state.group.settings,
+            session,
+            now,
+            (command, request.args),
+        )
+    {
+        return Some(Later(Until::StateChanges));
     } else {
         redirect::check(&Routing!(state), session, now, command, request)
     };

@@ -28,7 +28,7 @@ pub(crate) fn redacted<'a>(command: &Command, words: &[&'a [u8]]) -> Vec<&'a [u8
                 }
             }
         }
-        "group|prove" => shown[2..].fill(b"(redacted)"),
+        "group|prove" | "cluster|users" => shown[2..].fill(b"(redacted)"),
         "replconf" if record::text_of(words).is_some() => shown[4..].fill(b"(redacted)"),
         "hello" => secrets_after(&mut shown, 2, "auth", 2),
         "migrate" | "cluster|import-from" => {

@@ -6,6 +6,7 @@ use crate::executor::table::{Command, at, commands};
 use crate::features::cluster::commands as cluster;
 use crate::features::cluster::commands::{scan as cluster_scan, stats};
 use crate::features::forwarding::commands as node_call;
+use crate::features::settings::commands::cluster as settings;
 use crate::features::slot_moves::commands as cluster_moves;
 use crate::features::slot_moves::commands::trim_slots;
 
@@ -96,6 +97,9 @@ static CLUSTER: &[Command] = &commands! {
     "cluster|author" 7 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED SKIP_SLOWLOG] [ADMIN SLOW DANGEROUS] [] [] Server(node_call::author)
         => "0.2.0" "cluster" "O(1)" "Used between nodes: names the client whose commands are forwarded."
         "id protocol address name user" flag "syscmd";
+    "cluster|users" -4 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [FROM_MEMBER] Server(settings::users)
+        => "0.2.0" "cluster" "O(N) with N users." "Used between nodes, to exchange the users that commands have set."
+        "node-id summary [record]" flag "syscmd";
     "cluster|slot-stats" -4 [STALE] [SLOW] [] ["nondeterministic_output", "request_policy:all_shards"] Server(stats::slot_stats)
         => "8.2.0" "cluster" "O(N) with N slots asked for; O(N) with N keys where they are to be ordered." "Shows how many keys this shard's slots have, and what they use."
         "<filter: slotsrange@[SLOTSRANGE start-slot end-slot] | orderby@[ORDERBY metric=string [LIMIT limit] [order: ASC | DESC]]>";

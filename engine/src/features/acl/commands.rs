@@ -48,7 +48,8 @@ pub(crate) fn warn_of_first_arg_rules<'a>(
 
 /// `ACL SETUSER username [rule …]`: all or nothing. <https://redis.io/commands/acl-setuser/>
 pub(crate) fn setuser(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let (name, rules) = (args[2], &args[3..]);
+    let name = args[2];
+    let rules = &settings::cluster::without_repeats(s, name, &args[3..])[..];
     if has_spaces(name) {
         return Err(CommandError::fixed(
             "ERR Usernames can't contain spaces or null characters",
@@ -61,6 +62,9 @@ pub(crate) fn setuser(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let wanted_authentication = acl.wants_authentication();
     let change = (acl.set(name, rules)).map_err(|why| CommandError::showing(&[b"ERR ", &why]))?;
     let open = acl.wants_authentication() == wanted_authentication;
+    if let Some(before) = &change.before {
+        settings::cluster::drop_repeated_selectors(s, name, before);
+    }
     warn_of_first_arg_rules(
         &s.state.acl,
         &s.state.config,
@@ -317,7 +321,7 @@ fn request_acl_file(s: &mut Server<'_>, save: bool) -> Outcome {
              order to store users in the Redis configuration.",
         ));
     }
-    let (conn, for_group) = (s.session.conn, settings::is_for_group(s.state, s.session));
+    let (conn, for_group) = (s.session.conn, settings::shares_users(s.state, s.session));
     let request = DeferredRequest::AclFile {
         conn,
         save,

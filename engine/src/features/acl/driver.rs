@@ -39,7 +39,7 @@ enum Job {
     Boot,
     /// ACL LOAD.
     Load(ConnId),
-    /// ACL LOAD for all members of a group.
+    /// ACL LOAD for all members of a group, or all nodes of a cluster.
     LoadForGroup(ConnId),
     /// ACL SAVE.
     Save(ConnId),
@@ -264,7 +264,7 @@ impl Engine {
         let (for_group, state) = (for_group.transpose()?, &mut self.state);
         let before = copy_users(&core::mem::replace(&mut state.acl, fresh));
         if let Some(change) = for_group {
-            change.share(state, 0);
+            change.share(state, 0, self.now);
         }
         // The client that asked for it gets its answer before its connection is closed.
         let mut asking = match job {

@@ -16,11 +16,11 @@ pub(crate) fn of_password(password: &[u8]) -> Option<Key> {
 
 /// The keys that admit a peer: that of `masterauth`, and those of the users who may send `command`, beginning with
 /// `default`.
-pub(crate) fn accepted(config: &Config, acl: &Acl, command: &[u8]) -> Vec<Key> {
+pub(crate) fn accepted(masterauth: &[u8], acl: &Acl, command: &[u8]) -> Vec<Key> {
     let users = acl.by_id().map(|(_, user)| user);
     let holders = users.filter(|user| may_send(acl, user, command));
     let of_users = holders.flat_map(User::passwords).map(Key);
-    let keys = of_password(&config.masterauth).into_iter().chain(of_users);
+    let keys = of_password(masterauth).into_iter().chain(of_users);
     let mut seen = BTreeSet::new();
     keys.filter(|key| seen.insert(key.clone())).collect()
 }

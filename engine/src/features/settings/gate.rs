@@ -1,9 +1,12 @@
-//! Which commands change the settings of a group, and so need its leader.
+//! Which commands change the settings of a group, and so need its leader; or those of a cluster.
 
+use crate::acl::DEFAULT;
 use crate::client::{Pending, Session, alert};
+use crate::cluster::Cluster;
 use crate::config::Directive;
 use crate::executor::request::queued_requests;
 use crate::executor::table::{Command, Index, Properties, flag};
+use crate::face::Now;
 use crate::replication::Replication;
 
 use super::state::Settings;
@@ -20,6 +23,57 @@ pub(crate) fn needs_leader(
         false => concerns(command, args),
     };
     is_about_settings && !is_for_one_process(session) && members_share(replication)
+}
+
+/// Whether the users that this client changes are changed for a whole cluster. Until a node has met others, they are its own.
+pub(crate) fn is_for_cluster(
+    cluster: Option<&Cluster>,
+    settings: &Settings,
+    session: &Session,
+) -> bool {
+    settings.are_of_cluster
+        && !is_for_one_process(session)
+        && (!settings.is_empty() || cluster.is_some_and(has_other_nodes))
+}
+
+pub(crate) fn has_other_nodes(cluster: &Cluster) -> bool {
+    (cluster.nodes().by_name()).any(|node| node.id != cluster.my_id() && !node.in_handshake())
+}
+
+/// Whether this command, or this `EXEC`, changes a cluster's users, and has to wait until this node has the latest.
+pub(crate) fn awaits_round(
+    (cluster, index): (Option<&Cluster>, &Index),
+    settings: &mut Settings,
+    session: &Session,
+    now: Now,
+    (command, args): (&Command, &[&[u8]]),
+) -> bool {
+    let changes_users = |command: &Command, args: &[&[u8]]| match command.name {
+        "acl|deluser" | "acl|load" | "acl|setuser" => true,
+        "config|set" => replaces_shared_password(settings, args.iter().copied().skip(2).step_by(2)),
+        _ => false,
+    };
+    let is_about_users = match &session.multi {
+        None => changes_users(command, args),
+        Some(multi) => {
+            command.is(flag::EXEC)
+                && multi.flags & flag::ADMIN != 0
+                && queued_requests(index, session)
+                    .any(|(queued, args)| changes_users(queued, &args))
+        }
+    };
+    is_about_users
+        && is_for_cluster(cluster, settings, session)
+        && settings.rounds.delay_change(now)
+}
+
+/// Whether setting these directives changes a user of a cluster. As long as only files have given `default` its password, it
+/// is changed node by node.
+pub(crate) fn replaces_shared_password<'a>(
+    settings: &Settings,
+    mut names: impl Iterator<Item = &'a [u8]>,
+) -> bool {
+    settings.have_user(DEFAULT) && names.any(|name| name.eq_ignore_ascii_case(b"requirepass"))
 }
 
 /// Whether a client has asked, by `CLIENT FORWARD OFF`, to change only the server that it is connected to.

@@ -7,6 +7,10 @@
 //! Members know passwords only by their hashes, and one that was away knows only the old one. So the settings also have a random
 //! *key*, with which members log in to each other (`features/group/driver/password.rs`). Whoever had the members' password could
 //! have read the key. So when that password changes the leader adds a new key, and drops the old one when all members have both.
+//!
+//! A cluster's settings are only users and keys. Its shards have no common journal, so its nodes keep them in a file of their own,
+//! and [exchange](driver) whole records. Each item has a [stamp](state::stamps), and the later one wins. That needs no leader, so it works
+//! while the cluster is down, before it has slots, and whichever of its primaries run Redis.
 
 pub(crate) mod commands;
 pub(crate) mod driver;

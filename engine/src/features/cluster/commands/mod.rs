@@ -421,6 +421,8 @@ pub(crate) fn reset(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     };
     let was_primary = !cluster.is_replica();
     cluster.reset(now, hard, keys)?;
+    // It must not bring this cluster's users into another.
+    s.state.group.settings.forget();
     // (A replica leaves its group when its data is deleted.)
     if was_primary {
         (s.state.replication).reset_group(now, &mut s.state.keyspace.journal);
@@ -501,6 +503,13 @@ pub(crate) fn info(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     }
     if let Some(id) = decider {
         fields.add("cluster_rebalance_decider", id.to_string());
+    }
+    let differences = s.state.group.settings.rounds.differences.keys();
+    let differing = differences
+        .filter(|id| s.state.in_cluster().node_named(**id).is_some())
+        .count();
+    if differing > 0 {
+        fields.add("cluster_nodes_with_other_users", differing);
     }
     if forwarding.commands > 0 {
         fields.add("cluster_forwarded_commands", forwarding.commands);

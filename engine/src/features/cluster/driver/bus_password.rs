@@ -6,19 +6,32 @@ use crate::engine::Engine;
 use crate::face::{Address, ConnId, Now};
 use crate::features::peers::driver::links::{LinkKind, Unconfirmed};
 use crate::features::peers::peer_keys;
+use crate::features::settings::state::members_user;
 
 impl Engine {
     /// Tells the cluster the current passwords. Called when the configuration changes, and before each new link of the bus.
     pub(crate) fn update_bus_keys(&mut self, now: Now) {
         if self.state.cluster.is_some() {
             let (config, acl, meet) = (&self.state.config, &self.state.acl, b"cluster|meet");
-            let keys = (!peer_keys::needs_none(config, acl, meet))
-                .then(|| peer_keys::accepted(config, acl, meet));
+            let settings = &self.state.group.settings;
+            let is_withdrawn =
+                settings.have_withdrawn(acl, members_user(config), &config.masterauth);
+            let keys = (!peer_keys::needs_none(config, acl, meet)).then(|| {
+                let masterauth = if is_withdrawn {
+                    &[][..]
+                } else {
+                    &config.masterauth[..]
+                };
+                let mut keys = peer_keys::accepted(masterauth, acl, meet);
+                // A node that was away while the password changed may return at another address.
+                keys.extend(settings.keys().filter_map(peer_keys::of_password));
+                keys
+            });
             self.with_cluster(now, |cluster| cluster.set_keys(now, keys));
         }
     }
 
-    /// Notes a new link on which this node will send its password, if the bus has to confirm who is at that address.
+    /// Notes a new link on which this node will send its password or its users, if the bus has to confirm who is at that address.
     pub(crate) fn guard_login(&mut self, conn: ConnId, (host, port): (&str, u16), kind: LinkKind) {
         let logs_in = matches!(
             kind,
@@ -26,7 +39,7 @@ impl Engine {
         );
         let state = &self.state;
         if logs_in
-            && !state.config.password_for_peers().is_empty()
+            && !(state.config.password_for_peers().is_empty() && state.group.settings.is_empty())
             && (state.cluster.as_ref()).is_some_and(|cluster| cluster.must_confirm(host, port))
         {
             let link = Unconfirmed {

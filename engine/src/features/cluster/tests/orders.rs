@@ -151,6 +151,7 @@ fn setslot_with_a_timeout_also_waits_for_a_new_epoch_to_be_durable() {
 #[test]
 fn only_a_user_with_all_databases_moves_slots() {
     let mut node = node(true, "cluster-databases 2");
+    assert_eq!(node.run("CLIENT FORWARD OFF"), "+OK");
     assert_eq!(node.run("ACL SETUSER u on nopass ~* &* +@all db=1"), "+OK");
     assert_eq!(node.run("AUTH u x"), "+OK");
     assert_eq!(node.run("SELECT 1"), "+OK");
@@ -180,6 +181,7 @@ fn only_a_user_with_all_databases_moves_slots() {
 fn a_user_of_database_0_finds_no_keys_of_another_in_a_slot_that_moves() {
     let mut node = node(true, "cluster-databases 2");
     let open = format!("CLUSTER SETSLOT 15495 MIGRATING {OTHER}");
+    assert_eq!(node.run("CLIENT FORWARD OFF"), "+OK");
     let user = "ACL SETUSER u on nopass ~* &* +@all db=0";
     for line in ["SELECT 1", "SET {a}k 1", "SELECT 0", &open, user] {
         assert_eq!(node.run(line), "+OK");

@@ -320,7 +320,7 @@ fn help_names_every_subcommand_for_users() {
     // An old name, and what nodes send each other.
     assert_eq!(
         missing,
-        ["author", "peer", "slaves", "syncslots", "transfer"]
+        ["author", "peer", "slaves", "syncslots", "transfer", "users"]
     );
 }
 

@@ -24,7 +24,6 @@ use crate::features::memory::evict;
 use crate::features::memory::evict::{Eviction, MemoryUse};
 use crate::features::settings::commands::{self as settings, Change};
 use crate::features::settings::state::Reply;
-use crate::features::settings::state::record::Item;
 use crate::replication::Replication;
 use reload::Plan;
 
@@ -34,12 +33,9 @@ pub(crate) fn get(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     update_replicaof(&mut state.config, &state.replication);
     let mut found = state.config.get(&args[2..]);
     // Of the password that commands have set in its place, this server knows only the hash.
-    let is_shared = state
-        .group
-        .settings
-        .get(&Item::User(DEFAULT.into()))
-        .is_some();
-    if is_shared && !(state.acl.default_user()).has_password(&state.config.requirepass) {
+    if state.group.settings.have_user(DEFAULT)
+        && !(state.acl.default_user()).has_password(&state.config.requirepass)
+    {
         let shown =
             (found.iter_mut()).filter(|(name, _)| name.eq_ignore_ascii_case(b"requirepass"));
         shown.for_each(|(_, value)| value.clear());

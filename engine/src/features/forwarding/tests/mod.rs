@@ -272,7 +272,13 @@ fn a_transaction_is_not_sent_on_a_connection_that_no_longer_fits_its_client() {
         ("AUTH other secret", "*-1"),
     ] {
         let (mut node, call) = watching();
-        assert_eq!(node.run("ACL SETUSER other on >secret ~{a}* +@all"), "+OK");
+        node.join(1);
+        for line in [
+            "CLIENT FORWARD OFF",
+            "ACL SETUSER other on >secret ~{a}* +@all",
+        ] {
+            assert_eq!(node.send(1, line), "+OK");
+        }
         for line in [change, "MULTI", "SET {a}key 1"] {
             node.run(line);
         }
@@ -348,6 +354,7 @@ fn a_call_only_asks_a_known_node_what_the_user_may_ask() {
     }
     let unknown = node.run("CLUSTER CALL 127.0.0.1:1 INFO");
     assert!(unknown.starts_with("-ERR Unknown node"), "{unknown}");
+    node.run("CLIENT FORWARD OFF");
     node.run("ACL SETUSER default -info");
     assert!(node.run(&format!("{CALL} INFO")).starts_with("-NOPERM"));
 }

@@ -4,7 +4,8 @@
 //! learns of the connection only after the right answer.
 //!
 //! The [keys of the group](crate::features::settings) are tried first, since they outlast a change of the password. After a
-//! proof with a key, the member logs in with that key, too.
+//! proof with a key, the member logs in with that key, too. The nodes of a cluster do the same once commands have set the
+//! user as whom they log in. If no key fits they send their password, as to Redis: the bus has confirmed who gets it.
 //!
 //! Release 0.1.0 cannot answer, and a stranger could pretend the same. So a missing proof is forgiven only while a member
 //! that runs that release is logged in here. Such a member sends the password to whoever holds an address anyway.
@@ -14,12 +15,14 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
+use crate::cluster::node::Node;
 use crate::cluster::{AddressProof, Key, Provable as _, Token, address_name};
 use crate::engine::Engine;
 use crate::executor::server_state::ServerState;
 use crate::face::{Address, ConnId, Effect, Now};
 use crate::features::peers::driver::links::LinkKind;
 use crate::features::peers::peer_keys;
+use crate::features::peers::state::calls::Peer;
 use crate::features::settings::commands::keys::has_all_rights;
 use crate::features::settings::state::members_user;
 use crate::random::Random;
@@ -55,7 +58,7 @@ enum Secret {
     /// A key of the group: what proves it, and the key itself.
     OfGroup(Key, Key),
     Password(Key),
-    /// The group has no password.
+    /// No proof is needed: the group has no password, or a cluster's bus has confirmed the peer.
     Nothing,
 }
 
@@ -148,6 +151,10 @@ fn secrets(state: &ServerState) -> VecDeque<Secret> {
         Some(Secret::OfGroup(peer_keys::of_password(key)?, text))
     };
     let mut secrets = VecDeque::from_iter(keys.filter_map(of_group));
+    if settings.are_of_cluster {
+        secrets.push_back(Secret::Nothing);
+        return secrets;
+    }
     // Whoever knows a password that the group has withdrawn is no member.
     if secrets.is_empty() || !settings.have_withdrawn(&state.acl, name, password) {
         let password = peer_keys::of_password(password);
@@ -164,11 +171,21 @@ impl Engine {
             LinkKind::Call => true,
             // Until the group has taken a replica in, its primary is the one that `replicaof` names.
             LinkKind::Primary | LinkKind::PrimarySnapshot => {
-                self.state.replication.group().is_active()
+                self.state.replication.group().is_active() || config.cluster_enabled
             }
             LinkKind::Bus | LinkKind::Sentinel | LinkKind::Target => false,
         };
-        if !config.declares_group() || !leads_to_member {
+        let is_there = |node: &Node| {
+            Peer::of(node).host == host && [node.port, node.plain_port].contains(&port)
+        };
+        let has_keys = match &self.state.cluster {
+            Some(cluster) => {
+                self.state.group.settings.have_user(members_user(config))
+                    && cluster.nodes().by_name().any(is_there)
+            }
+            None => config.declares_group(),
+        };
+        if !has_keys || !leads_to_member {
             return;
         }
         let secrets = secrets(&self.state);

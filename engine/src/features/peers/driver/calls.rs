@@ -37,6 +37,7 @@ impl Engine {
             let state = &mut self.state;
             key_import::advance(&mut Executor::of(state), now);
             forwarding::advance(state, now, &woken);
+            self.advance_cluster_users(now);
         }
         let state = &mut self.state;
         if !state.forwarding.node_calls.is_empty() {

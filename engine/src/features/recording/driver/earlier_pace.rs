@@ -47,6 +47,7 @@ impl Engine {
         if self.state.cluster.is_some() {
             self.state.sessions.clients = Default::default();
             self.state.calls.omits_hints = true;
+            self.state.group.settings = Default::default();
         }
     }
 

@@ -17,7 +17,7 @@ use crate::resp::user_data;
 pub(crate) fn in_effect(state: &ServerState, item: &Item) -> Vec<u8> {
     let value = match item {
         Item::Directive(name) => shared_directive(name).map(|it| it.shared_value(&state.config)),
-        Item::Keys => None,
+        Item::Keys | Item::Stamp(_) => None,
         Item::User(name) => state.acl.named(name).map(User::describe),
     };
     value.unwrap_or_default()
@@ -34,8 +34,12 @@ pub(crate) fn receive_text(state: &mut ServerState, text: &[u8]) {
     }
 }
 
-/// Takes a record. A server outside the group only keeps it with the data: it has its own users, and may join later.
+/// Takes a record. A server outside the group only keeps it with the data: it has its own users, and may join later. A
+/// node of a cluster ignores it.
 pub(crate) fn receive(state: &mut ServerState, record: Record) {
+    if state.group.settings.are_of_cluster {
+        return;
+    }
     let items = state.group.settings.store(record);
     if state.config.declares_group() {
         put_into_effect(state, items);
@@ -49,7 +53,7 @@ pub(crate) fn put_into_effect(state: &mut ServerState, items: Vec<Item>) {
         let before = in_effect(state, &item);
         let settings = &mut state.group.settings;
         let wanted = match settings.get(&item).map(Vec::from) {
-            _ if item == Item::Keys => continue,
+            _ if matches!(item, Item::Keys | Item::Stamp(_)) => continue,
             Some(value) => {
                 (settings.own.entry(item.clone())).or_insert_with(|| before.clone());
                 value
@@ -59,7 +63,7 @@ pub(crate) fn put_into_effect(state: &mut ServerState, items: Vec<Item>) {
         match &item {
             _ if wanted == before => {}
             Item::Directive(name) => directives.extend(set_directive(state, name, &wanted)),
-            Item::Keys => {}
+            Item::Keys | Item::Stamp(_) => {}
             Item::User(name) => set_user(state, name, &wanted),
         }
     }
@@ -90,9 +94,8 @@ fn set_user(state: &mut ServerState, name: &[u8], wanted: &[u8]) {
     let change = state.acl.set(name, &all).unwrap_or_else(|_| {
         // (The reason may quote a hash.)
         let user = user_data(name);
-        let text = format!(
-            "This release cannot take the group's rules for '{user}': the user is off here"
-        );
+        let text =
+            format!("This release cannot take the shared rules for '{user}': the user is off here");
         state.log(LogLevel::Warning, text);
         (state.acl.set(name, &all[..1])).expect("any user can be reset")
     });

@@ -65,7 +65,7 @@ pub(crate) fn admits_member(s: &mut Server<'_>, args: &[&[u8]]) -> bool {
     };
     // (The time that a comparison of hashes takes tells nothing of the key.)
     let is_given = |key| peer_keys::of_password(key) == peer_keys::of_password(given);
-    let is_member = state.config.declares_group()
+    let is_member = (state.config.declares_group() || settings.are_of_cluster)
         && settings.accepted_keys().any(is_given)
         && has_all_rights(&state.acl, name);
     let Some(user) = state.acl.find(name).filter(|_| is_member) else {

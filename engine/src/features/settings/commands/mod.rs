@@ -1,6 +1,7 @@
-//! What the commands that change users or directives do in a group; and `GROUP SETTINGS`.
+//! What the commands that change users or directives do in a group or cluster; and `GROUP SETTINGS`.
 
 pub(crate) mod apply;
+pub(crate) mod cluster;
 pub(crate) mod keys;
 
 use alloc::format;
@@ -12,20 +13,30 @@ use super::state::record::{self, Item, Record};
 use super::state::{Reply, Waiter, members_user};
 use crate::acl::{Acl, DEFAULT};
 use crate::client::{Session, alert};
-use crate::config::{Directive, TlsAuthClientsUser};
+use crate::config::{Config, Directive, TlsAuthClientsUser};
 use crate::data::error::{CommandError, Outcome};
 use crate::executor::server_state::{Conditions, Server, ServerState};
+use crate::face::Now;
 use crate::features::group::commands::need_group;
 
 /// Items that the leader is about to change for the whole group, with the values that they have now.
 pub(crate) struct Change(Vec<(Item, Vec<u8>)>);
 
 /// Whether what this client changes is changed for a whole group.
-pub(crate) fn is_for_group(state: &ServerState, session: &Session) -> bool {
+fn is_for_group(state: &ServerState, session: &Session) -> bool {
     state.config.declares_group()
         && state.replication.group().is_active()
         && !gate::is_for_one_process(session)
         && gate::members_share(&state.replication)
+}
+
+/// Whether the users that this client changes are changed for a whole group or cluster.
+pub(crate) fn shares_users(state: &ServerState, session: &Session) -> bool {
+    is_for_group(state, session) || is_for_cluster(state, session)
+}
+
+fn is_for_cluster(state: &ServerState, session: &Session) -> bool {
+    gate::is_for_cluster(state.cluster.as_deref(), &state.group.settings, session)
 }
 
 /// Whether this server may journal a change between commands.
@@ -47,7 +58,7 @@ impl Change {
     /// The change of these users by a command; `None` if that concerns only this server.
     pub(crate) fn of_users(s: &Server<'_>, names: &[&[u8]]) -> Option<Change> {
         let items = names.iter().map(|name| Item::User(name.to_vec()));
-        is_for_group(s.state, s.session).then(|| Change::of(s.state, items))
+        shares_users(s.state, s.session).then(|| Change::of(s.state, items))
     }
 
     /// The change of these directives by a command; `None` if that concerns only this server.
@@ -58,6 +69,11 @@ impl Change {
         s: &Server<'_>,
         pairs: &[(&[u8], &[u8])],
     ) -> Result<Option<Change>, CommandError> {
+        if gate::replaces_shared_password(&s.state.group.settings, pairs.iter().map(|it| it.0))
+            && is_for_cluster(s.state, s.session)
+        {
+            return Ok(Change::of_users(s, &[DEFAULT]));
+        }
         let directives = pairs.iter().filter_map(|(name, _)| Directive::find(name));
         let (shared, own): (Vec<_>, Vec<_>) = directives.partition(|it| it.is_shared());
         match (shared.first(), own.first()) {
@@ -77,8 +93,11 @@ impl Change {
         self
     }
 
-    /// Makes the values that the items have now the group's.
-    pub(crate) fn share(self, state: &mut ServerState, db: usize) {
+    /// Makes the values that the items have now the group's, or the cluster's.
+    pub(crate) fn share(self, state: &mut ServerState, db: usize, now: Now) {
+        if state.group.settings.are_of_cluster {
+            return cluster::share(state, self.0, now);
+        }
         let mut record = Record::default();
         for (item, before) in self.0 {
             let value = apply::in_effect(state, &item);
@@ -113,7 +132,7 @@ pub(crate) fn journal(state: &mut ServerState, db: usize, record: Record) {
 pub(crate) fn finish(s: &mut Server<'_>, change: Option<Change>, reply: Reply) {
     let is_shared = change.is_some();
     if let Some(change) = change {
-        change.share(s.state, s.session.db);
+        change.share(s.state, s.session.db, s.now);
     }
     // A request of memcached's cannot be blocked. Its reply waits for the commit, like that of a write.
     let waits = is_shared && !s.session.is(alert::MEMCACHED | alert::FORWARDED_MEMCACHED);
@@ -150,15 +169,8 @@ pub(crate) fn await_members(state: &mut ServerState, session: &mut Session, repl
 /// # Errors
 /// The members could not log in to each other any more, and so not even take the change back.
 pub(crate) fn keep_members_in(state: &ServerState, users: &Acl) -> Result<(), String> {
-    let config = &state.config;
-    let name = members_user(config);
-    let by_certificate = config.password_for_peers().is_empty()
-        && config.tls_replication
-        && config.tls_auth_clients_user != TlsAuthClientsUser::Off;
-    if by_certificate
-        || !keys::has_all_rights(&state.acl, name)
-        || keys::has_all_rights(users, name)
-    {
+    let name = members_user(&state.config);
+    if !admits_members(&state.config, &state.acl) || admits_members(&state.config, users) {
         return Ok(());
     }
     Err(format!(
@@ -166,6 +178,19 @@ pub(crate) fn keep_members_in(state: &ServerState, users: &Acl) -> Result<(), St
          First give each member another masteruser and masterauth",
         String::from_utf8_lossy(name)
     ))
+}
+
+/// Whether these users let servers with this configuration log in to each other.
+fn admits_members(config: &Config, users: &Acl) -> bool {
+    let by_tls = if config.cluster_enabled {
+        config.tls_cluster
+    } else {
+        config.tls_replication
+    };
+    let by_certificate = by_tls
+        && config.password_for_peers().is_empty()
+        && config.tls_auth_clients_user != TlsAuthClientsUser::Off;
+    by_certificate || keys::has_all_rights(users, members_user(config))
 }
 
 /// Like [`keep_members_in`], for a command that is about to do `edit` to the users of these names.

@@ -1,4 +1,4 @@
-//! What `ACL LOAD` and SIGHUP do to a group's settings.
+//! What `ACL LOAD` and SIGHUP do to the settings of a group or cluster.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -17,13 +17,14 @@ impl Engine {
     pub(crate) fn begin_edit(&self) -> Option<Change> {
         let entries = self.state.group.settings.whole().entries;
         let items = entries.into_iter().map(|(item, _)| item);
-        may_journal(&self.state).then(|| Change::of(&self.state, items))
+        (may_journal(&self.state) || self.state.group.settings.are_of_cluster)
+            .then(|| Change::of(&self.state, items))
     }
 
     /// After that reload.
     pub(crate) fn end_edit(&mut self, change: Option<Change>) {
         if let Some(change) = change {
-            (change.only_differences(&self.state)).share(&mut self.state, 0);
+            (change.only_differences(&self.state)).share(&mut self.state, 0, self.now);
         }
     }
 
@@ -33,10 +34,12 @@ impl Engine {
     /// It must not do so.
     pub(crate) fn begin_load_for_group(&self, fresh: &Acl) -> Result<Change, Vec<u8>> {
         let state = &self.state;
-        if !may_journal(state) {
-            return Err(b"The group's leader is changing, paused or busy: try again".into());
+        if !state.group.settings.are_of_cluster {
+            if !may_journal(state) {
+                return Err(b"The group's leader is changing, paused or busy: try again".into());
+            }
+            commands::keep_members_in(state, fresh)?;
         }
-        commands::keep_members_in(state, fresh)?;
         let names = BTreeSet::from_iter(state.acl.iter().chain(fresh.iter()).map(|(name, _)| name));
         // The members' files go on giving `default` its password, unless this one changes it.
         let stays =

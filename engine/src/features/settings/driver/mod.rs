@@ -1,7 +1,10 @@
 //! The work on a group's settings between turns: it answers the clients that have changed them, and compares the members.
+//! `cluster` and `partners` do that for a cluster.
 
+mod cluster;
 mod fetch;
 mod files;
+mod partners;
 mod waiters;
 
 use alloc::format;
@@ -35,6 +38,9 @@ pub(crate) struct SettingsDriver {
     /// The settings that came with the data are in effect.
     has_begun: bool,
     fetch: Fetch,
+    /// In a cluster: the file, and the other nodes.
+    file: Option<cluster::File>,
+    partners: partners::Partners,
     /// What the other members are told.
     told: Fingerprints,
     /// The revision of the users for which `told` was made.
@@ -90,6 +96,9 @@ impl Engine {
 
     /// Does what follows from the group's own work.
     pub(crate) fn confirm_settings(&mut self, now: Now) {
+        if self.state.group.settings.are_of_cluster {
+            return;
+        }
         self.confirm_logins();
         self.close_limited_replicas(now);
         let state = &mut self.state;
@@ -151,6 +160,7 @@ impl Engine {
     /// The text of the settings for a snapshot, if it is to have any. Whoever reads a backup must not get into the running group.
     pub(crate) fn settings_for_snapshot(&self, reader: Reader) -> Option<Vec<u8>> {
         let has_keys = match reader {
+            _ if self.state.group.settings.are_of_cluster => return None,
             Reader::Base => true,
             Reader::Checkpoint => return None,
             Reader::File | Reader::SetAside => false,
@@ -172,8 +182,12 @@ impl Engine {
             .map(|(item, _)| user_data(item.words().join(&b' ')));
         let names = Vec::from_iter(replaced.take(NAMED_MAX)).join(", ");
         if !names.is_empty() {
+            let (whole, part) = match settings.are_of_cluster {
+                true => ("cluster", "node"),
+                false => ("group", "member"),
+            };
             let text = format!(
-                "What commands have set for the group counts instead of this member's files: {names}"
+                "What commands have set for the {whole} counts instead of this {part}'s files: {names}"
             );
             state.log(LogLevel::Notice, text);
         }

@@ -58,7 +58,7 @@ fn outcome(state: &ServerState, now: Now, at: usize) -> Option<Result<(), String
     }
 }
 
-fn reply(state: &mut ServerState, waiter: Waiter, outcome: Result<(), String>) {
+pub(super) fn reply(state: &mut ServerState, waiter: Waiter, outcome: Result<(), String>) {
     let conn = waiter.conn;
     let answer = match (&outcome, waiter.reply) {
         // No error can take the place of the replies of a transaction.

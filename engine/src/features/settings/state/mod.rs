@@ -1,7 +1,9 @@
-//! What a member keeps of its group's settings.
+//! What a member keeps of its group's settings, and a node of its cluster's.
 
 mod logins;
 pub(crate) mod record;
+mod rounds;
+pub(crate) mod stamps;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
@@ -15,9 +17,13 @@ use crate::config::{Config, Endpoint};
 use crate::face::ConnId;
 use logins::Logins;
 use record::{Item, Record};
+use rounds::Rounds;
 
 #[derive(Default)]
 pub(crate) struct Settings {
+    /// They are a cluster's, and so no part of the data.
+    pub are_of_cluster: bool,
+    pub rounds: Rounds,
     shared: BTreeMap<Item, Vec<u8>>,
     /// The digests of the entries of `shared`, joined by XOR.
     fingerprint: u64,
@@ -75,6 +81,17 @@ impl Settings {
         self.shared.get(item).map(Vec::as_slice)
     }
 
+    /// Whether commands have set this user.
+    pub(crate) fn have_user(&self, name: &[u8]) -> bool {
+        self.get(&Item::User(name.into())).is_some()
+    }
+
+    /// Drops all settings. What is in effect stays so.
+    pub(crate) fn forget(&mut self) {
+        self.store(Record::NONE);
+        self.own.clear();
+    }
+
     /// Equal on members with the same settings; 0 without any.
     pub(crate) fn fingerprint(&self) -> u64 {
         self.fingerprint
@@ -87,22 +104,22 @@ impl Settings {
 
     /// The members' keys, the newest first.
     pub(crate) fn keys(&self) -> impl Iterator<Item = &[u8]> {
-        split_keys(self.get(&Item::Keys).unwrap_or_default())
+        split_words(self.get(&Item::Keys).unwrap_or_default())
     }
 
     /// Whether a client must not get the replication stream or a snapshot. The keys in these would give it all rights.
     pub(crate) fn are_hidden_from(&self, session: &Session) -> bool {
-        session.is(alert::LIMITED) && self.keys().next().is_some()
+        session.is(alert::LIMITED) && !self.are_of_cluster && self.keys().next().is_some()
     }
 
     /// The keys with which another member may log in here.
     pub(crate) fn accepted_keys(&self) -> impl Iterator<Item = &[u8]> {
-        self.keys().chain(split_keys(&self.leaders_keys))
+        self.keys().chain(split_words(&self.leaders_keys))
     }
 
     /// Whether commands have left a user without this password, which this server's files may still give it.
     pub(crate) fn have_withdrawn(&self, acl: &Acl, name: &[u8], password: &[u8]) -> bool {
-        self.get(&Item::User(name.into())).is_some() && acl.authenticate(name, password).is_none()
+        self.have_user(name) && acl.authenticate(name, password).is_none()
     }
 
     /// All settings.
@@ -163,9 +180,9 @@ pub(crate) fn digest_with(key: &[u8], words: &[&[u8]]) -> u64 {
     u64::from_le_bytes(digest.as_chunks().0[0])
 }
 
-fn split_keys(keys: &[u8]) -> impl Iterator<Item = &[u8]> {
-    keys.split(|byte| *byte == b' ')
-        .filter(|key| !key.is_empty())
+fn split_words(text: &[u8]) -> impl Iterator<Item = &[u8]> {
+    text.split(|byte| *byte == b' ')
+        .filter(|word| !word.is_empty())
 }
 
 /// The user as whom this server logs in at the other members.

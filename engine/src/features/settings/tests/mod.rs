@@ -1,5 +1,6 @@
 //! Tests of a group's users and directives.
 
+mod cluster;
 mod passwords;
 
 use alloc::boxed::Box;
