@@ -1,8 +1,11 @@
 //! What HISTORY and UNDO tell a limited user does not depend on other users' keys.
 
 use super::commands::field;
-use super::{run, start};
-use reprise_tests::Value;
+use super::linked::mentions;
+use super::servers::cluster;
+use super::{recorded, run, start, undo};
+use crate::group::{group_of, leader};
+use reprise_tests::{Server, Value};
 
 /// A reply without the fields that differ between any two servers.
 fn comparable(reply: &Value) -> String {
@@ -84,4 +87,38 @@ fn servers_that_differ_only_in_foreign_keys_give_the_same_answers() {
         Vec::from_iter(words.iter().map(Value::text)),
         ["MSET", "app:m", "1"]
     );
+}
+
+/// The keys with the tag `{a}` are on another server, to which `via` passes the questions.
+fn check_through(server: &Server, via: &str) {
+    let mut conn = server.conn();
+    run(
+        &mut conn,
+        "CLIENT FORWARD ON; ACL SETUSER app on >pw +@all ~app:*; MSET app:{a} 1 secret:{a} 2; SET secret:{a} 3; AUTH app pw",
+    );
+    let mut ask = |question: &str| conn.run(&format!("{via} {question}"));
+    let plan = ask("UNDO PLAN SINCE 1");
+    assert_eq!(field(&plan, "delete").int(), Some(1));
+    let items = ask(&format!("UNDO NEXT {} 0", field(&plan, "plan").text()));
+    let (changes, other) = (ask("HISTORY CHANGES"), ask("HISTORY KEY secret:{a}"));
+    assert_eq!(field(&changes, "changes").items().len(), 1);
+    assert!(other.text().starts_with("NOPERM"), "{other:?}");
+    assert!(
+        ![plan, items, changes]
+            .iter()
+            .any(|it| mentions(it, b"secret"))
+    );
+    undo(server, "--user app --pass pw --command mset", "Deleted: 1");
+    run(&mut conn, "AUTH default any");
+    assert_eq!(conn.ok("EXISTS app:{a} secret:{a}"), Value::Int(1));
+}
+
+#[test]
+fn a_limited_user_gets_only_its_own_keys_through_other_servers() {
+    let (Some(members), Some(cluster)) = (group_of(recorded), cluster()) else {
+        return;
+    };
+    check_through(&members[(leader(&members) + 1) % 3], "");
+    let owner = cluster.nodes[2].ok("CLUSTER MYID").text();
+    check_through(&cluster.nodes[0], &format!("CLUSTER CALL {owner}"));
 }

@@ -164,6 +164,31 @@ fn a_cluster_undoes_the_last_change_on_all_shards_that_it_has_reached() {
 }
 
 #[test]
+fn a_cluster_tells_apart_the_clients_whose_writes_a_node_forwards() {
+    let Some(cluster) = cluster() else { return };
+    let nodes = &cluster.nodes;
+    let mut clients = ["by-name", "by-id", "shop"].map(|name| named(&nodes[0], name));
+    for client in &mut clients {
+        client.ok("CLIENT FORWARD ON");
+    }
+    for n in 0..60 {
+        clients[n % 3].ok(&format!("HSET k{n} t {}", n % 3));
+    }
+    let id = clients[1].ok("CLIENT ID").int().unwrap();
+    for (who, left) in [
+        ("by-name".into(), [0, 20, 20]),
+        (id.to_string(), [0, 0, 20]),
+    ] {
+        undo(
+            &nodes[1],
+            &format!("--client {who} --since 10m"),
+            "Deleted: 20",
+        );
+        assert_eq!(["0", "1", "2"].map(|value| count(&cluster, value)), left);
+    }
+}
+
+#[test]
 fn keys_are_restored_where_their_slots_have_moved() {
     let Some(cluster) = cluster() else { return };
     let nodes = &cluster.nodes;
