@@ -4,6 +4,7 @@
 //! that go beyond what a group promises.
 
 use crate::aim::{Blow, Moment};
+use crate::apps::{AppPlan, Job};
 use crate::faults::{Fault, Line, Menu, Order};
 use crate::node::{PORT, Program, ip};
 use crate::plan::{Durability, Kind, Plan};
@@ -77,7 +78,11 @@ pub fn plan(seed: u64) -> Plan {
     };
     let from = if rng.chance(200) { 0 } else { SEC };
     plan.faults = menu.schedule(&mut Rng::new(seed, Concern::Faults), from, plan.chaos_until);
-    let variations: [(u64, Variation); 17] = [
+    if rng.chance(80) {
+        stage_calm_failovers(&mut plan);
+        return plan;
+    }
+    let variations: [(u64, Variation); 18] = [
         (700, add_aimed_faults),
         (500, add_orders),
         (250, add_losses),
@@ -95,6 +100,7 @@ pub fn plan(seed: u64) -> Plan {
         (400, add_joins),
         (200, add_restores),
         (200, add_setting_changes),
+        (500, add_conversations),
     ];
     varied::draw(&mut plan, Concern::GroupVariation, &variations);
     plan
@@ -116,6 +122,39 @@ pub fn stage(plan: &mut Plan, nodes: u16, policy: &str, round: &[(Micros, Fault)
     let starts = (SEC..plan.chaos_until).step_by(3 * SEC as usize);
     let faults = starts.flat_map(|start| round.iter().map(move |(at, fault)| (start + at, *fault)));
     plan.faults = faults.filter(|(at, _)| *at < plan.chaos_until).collect();
+}
+
+/// Gives a world the faults that no client of another member may notice: one member at a time crashes, stops or hands over.
+pub fn stage_calm_failovers(plan: &mut Plan) {
+    let rng = &mut Rng::new(plan.seed, Concern::CalmFailovers);
+    let nodes = *rng.pick(&[3, 3, 5]);
+    stage(plan, nodes, "always", &[]);
+    plan.configure("group-timeout", "300");
+    for at in (2 * SEC..plan.chaos_until - SEC).step_by(3 * SEC as usize) {
+        let (order, node) = (Order::HandOver, rng.below(nodes.into()) as u16);
+        let faults = [
+            Blow::Crash.after_leader(0, 500 * MS),
+            Blow::PowerFailure.after_leader(0, 500 * MS),
+            Blow::Shutdown.after_leader(0, 500 * MS),
+            Blow::Shutdown.on(node, 500 * MS),
+            Fault::Order { order, node },
+        ];
+        plan.faults.push((at, *rng.pick(&faults)));
+    }
+    converse(plan, Job::ConverseCalmly, rng.log_range(50 * MS, 300 * MS));
+}
+
+/// Not where a step of a conversation may lose its keys, or fail halfway.
+fn add_conversations(plan: &mut Plan, rng: &mut Rng) {
+    let lacks_room = (plan.faults.iter()).any(|(_, fault)| matches!(fault, Fault::NoRoom { .. }));
+    if !plan.drops_keys && !lacks_room {
+        converse(plan, Job::Converse, rng.log_range(30 * MS, 300 * MS));
+    }
+}
+
+fn converse(plan: &mut Plan, job: Job, pause_us: u64) {
+    plan.configure("notify-keyspace-events", "AE");
+    plan.apps.push(AppPlan { job, pause_us });
 }
 
 /// How many servers found the group.

@@ -144,6 +144,7 @@ const COUNTED: &[&str] = &[
     "cluster.reset",
     "cluster.stranger",
     "cluster.upgraded",
+    "conversation.outlasted-leader",
     "core.served",
     "disk.error",
     "disk.read-failed",

@@ -90,6 +90,8 @@ pub enum Concern {
     Absence,
     /// Whether there is a client that searches.
     Search,
+    /// The members and faults of a group whose clients must notice nothing.
+    CalmFailovers,
 }
 
 impl Concern {
@@ -133,6 +135,7 @@ impl Concern {
             Concern::GroupTuning(n) => (37, n),
             Concern::Absence => (38, 0),
             Concern::Search => (39, 0),
+            Concern::CalmFailovers => (40, 0),
         };
         kind << 32 | u64::from(index)
     }

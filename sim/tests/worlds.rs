@@ -156,6 +156,7 @@ fn sentinels_agree_on_a_primary() {
 fn a_group_is_like_one_server_and_needs_no_operator() {
     let marks = [
         "cluster.new-address",
+        "conversation.outlasted-leader",
         "core.served",
         "group.changed",
         "group.handed-over",
@@ -168,6 +169,16 @@ fn a_group_is_like_one_server_and_needs_no_operator() {
         "disk.wiped",
     ];
     check_worlds(Kind::Group, 150, &marks);
+}
+
+#[test]
+fn clients_of_the_other_members_notice_nothing_when_one_crashes_or_stops() {
+    let report = fleet::run(Kind::Group, FIRST..FIRST + 8, |plan| {
+        group::stage_calm_failovers(plan);
+        plan.set_operations(&[]);
+    });
+    assert!(report.failures.is_empty(), "{}", report.describe_failures());
+    assert!(report.marks.of("conversation.outlasted-leader") >= 8);
 }
 
 #[test]

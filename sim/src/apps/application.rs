@@ -2,6 +2,7 @@
 
 use super::cache::CachingClient;
 use super::careless::CarelessOperator;
+use super::conversation::Conversations;
 use super::durable::DurableWriter;
 use super::intruder::Intruder;
 use super::messages::Messages;
@@ -51,6 +52,7 @@ pub(crate) fn start(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> Box<dy
     match plan.job {
         Job::Blunder => Box::new(CarelessOperator::new(world, host)),
         Job::Cache => Box::new(CachingClient::new(plan, world, host, rng)),
+        Job::Converse | Job::ConverseCalmly => Box::new(Conversations::new(plan, world, host, rng)),
         Job::Intrude => Box::new(Intruder::new(plan, world, host, rng)),
         Job::Messages => Box::new(Messages::new(plan, world, host, rng)),
         Job::MoveSlots => Box::new(SlotMover::new(plan, world, host, rng)),

@@ -9,6 +9,7 @@ mod bank;
 mod cache;
 mod careless;
 mod connection;
+mod conversation;
 mod durable;
 mod intruder;
 mod messages;
@@ -77,6 +78,10 @@ pub enum Job {
     Intrude,
     /// Sends the plan's blunders.
     Blunder,
+    /// Stays at members of a group, and checks all that they say against a model of one server.
+    Converse,
+    /// Like `Converse`, where one member at a time crashes or stops. The clients of the others must notice nothing but a pause.
+    ConverseCalmly,
 }
 
 /// One application of a plan.
@@ -159,6 +164,8 @@ pub struct Context<'a> {
     pub terms: &'a PrimaryTerms,
     /// Knows how far replicas have come.
     pub copies: &'a Copies,
+    /// A group has lost so many members' data that it promises nothing any more.
+    pub has_lost_majority: bool,
     /// Coverage marks.
     pub marks: &'a mut Marks,
     /// Violations seen.

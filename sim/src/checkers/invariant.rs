@@ -144,6 +144,8 @@ invariants! {
     Messages = "A6" "messages" Safety,
     /// A query finds exactly the keys that match it.
     ExactSearch = "A7" "exact-search" Safety,
+    /// While a connection to a member lasts, its replies, messages, events and invalidations are those of one server.
+    Conversation = "A8" "conversation" Safety,
     /// After the faults, the servers that are left serve every key.
     CoreServes = "L1" "core-serves" Liveness,
     /// All servers converge.

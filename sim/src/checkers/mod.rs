@@ -10,7 +10,7 @@
 //! | all but P3 | after a damaged packet that a node believes | the bus has no checksums; `tls-cluster yes` protects it |
 //! | all but P3 | after a late `CLUSTER RESET` has reached an owner of slots | an owner without keys obeys it |
 //! | those about replies, roles and slots | after [blunders](crate::blunders) | the operator has voided them |
-//! | D1, G1, G4, G5 | once a group has lost a majority | the group must still work after `GROUP RECOVER FORCE` |
+//! | A8, D1, G1, G4, G5 | once a group has lost a majority | the group must still work after `GROUP RECOVER FORCE` |
 //! | D1 | for a read that was sent before its server's promotion | a replica may have executed it |
 //! | D1, D5 | for a key with a deadline, where clocks are wrong and writes are paused | the key may come back |
 //! | D1 | for a write whose server was a primary twice before the reply | the write counts as unanswered |

@@ -21,6 +21,7 @@ impl World<'_> {
             history: &self.history,
             terms: &self.terms,
             copies: &self.copies,
+            has_lost_majority: self.group.losses.excessive_since.is_some(),
             marks: &mut self.marks,
             violations: &mut self.violations,
         };

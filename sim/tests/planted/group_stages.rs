@@ -1,6 +1,7 @@
 //! Changes of a plan with a group after which a rare bug shows in few worlds.
 
 use reprise_sim::aim::Blow;
+use reprise_sim::apps::{AppPlan, Job};
 use reprise_sim::faults::{Fault, Order};
 use reprise_sim::group::stage;
 use reprise_sim::node::Program;
@@ -102,4 +103,17 @@ pub(crate) fn with_reluctant_followers(plan: &mut Plan) {
 pub(crate) fn with_five_members(plan: &mut Plan) {
     stage(plan, 5, "always", &[]);
     plan.chaos_until = 500 * MS;
+}
+
+/// One follower hears no more from the first leader, while the others commit its clients' writes. Then the leader loses power.
+pub(crate) fn with_lost_replies(plan: &mut Plan) {
+    let (from, to, for_us) = (0, 1, 2500 * MS);
+    let clog = (0, Fault::Clog { from, to, for_us });
+    let death = (200 * MS, Blow::PowerFailure.after_leader(0, 2 * SEC));
+    plan.chaos_until = 4 * SEC;
+    stage(plan, 3, "always", &[clog, death]);
+    plan.set_operations(&[]);
+    plan.configure("notify-keyspace-events", "AE");
+    let (job, pause_us) = (Job::Converse, 30 * MS);
+    plan.apps.push(AppPlan { job, pause_us });
 }

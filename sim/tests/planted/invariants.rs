@@ -68,6 +68,7 @@ fn case(invariant: Invariant) -> (Bug, Kind, Stage) {
         Seals => ("MovesWithoutDeadline", Kind::Resharding, with_seals_alone),
         Messages => ("JournalsBusMessages", Kind::Cluster, with_messages_alone),
         ExactSearch => ("FindsExpiredKeys", Kind::Replicated, with_search_alone),
+        Conversation => ("SkipsMissedMessages", Kind::Group, with_lost_replies),
         CoreServes => ("WantsAllVotes", Kind::Cluster, unchanged),
         Convergence => ("LeavesOldPrimary", Kind::Sentinel, unchanged),
         RequestsEnd => ("KeepsBlockedAtDemotion", Kind::VariedReplicated, unchanged),

@@ -121,6 +121,7 @@ const BUGS: &[(Bug, Kind, u64, Stage)] = &[
     ("OpensTakenSlots", Kind::Resharding, 200, with_slots_opened_during_moves),
     ("ReadsNoSnapshot", Kind::Replicated, 60, unchanged),
     ("RejoinsAtOnce", Kind::Cluster, 60, unchanged),
+    ("RepeatsForwardedWrites", Kind::Group, 30, with_lost_replies),
     ("RepeatsScripts", Kind::Always, 150, unchanged),
     ("RepeatsTransactions", Kind::Always, 150, unchanged),
     ("RepliesAtStepDown", Kind::Group, 20, with_isolated_leader),
