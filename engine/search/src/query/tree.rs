@@ -159,7 +159,7 @@ impl Node {
     pub(super) fn flatten_first(&mut self) {
         let plain_operator = |node: &Node| match node.kind {
             Kind::And(_, proximity) if proximity != Proximity::default() => None,
-            _ => Some(discriminant(&node.kind)).filter(|_| node.weight == 1.0),
+            _ => (node.weight == 1.0).then_some(discriminant(&node.kind)),
         };
         let own = plain_operator(self);
         if let Kind::And(children, _) | Kind::Or(children) = &mut self.kind
