@@ -59,6 +59,21 @@ fn a_blessing_stays_with_its_key_until_that_is_deleted() {
 }
 
 #[test]
+fn the_few_keys_that_are_not_blessed_are_found() {
+    let (e, value) = (&mut engine(), "v".repeat(1000));
+    run(
+        e,
+        "CONFIG SET maxmemory 300kb maxmemory-policy allkeys-random",
+    );
+    for n in 0..1500 {
+        assert_eq!(run(e, &format!("SET k{n} {value}")), "+OK");
+        if n < 200 {
+            run(e, &format!("BLESS SET k{n} NO-EVICT"));
+        }
+    }
+}
+
+#[test]
 fn no_policy_evicts_a_blessed_key() {
     for policy in [
         "allkeys-lru",

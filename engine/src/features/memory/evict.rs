@@ -387,15 +387,27 @@ fn sample(
     expiring: bool,
     count: usize,
 ) -> Option<Place> {
-    for _ in 0..SAMPLE_TRIES {
+    let mut tries = 0;
+    loop {
         let place = sample_any(pool, keyspace, db, expiring, count)?;
         let store = &keyspace.store;
         let entry = store.entry(db, place);
         if !entry.is_blessed() && !store.hides(entry.key()) {
             return Some(place);
         }
+        tries += 1;
+        if tries >= SAMPLE_TRIES + tries_for_blessed(store.database(db)) {
+            return None;
+        }
     }
-    None
+}
+
+/// How many more keys are tried because some are blessed: enough to meet 32 others, on average, up to a limit.
+#[cold]
+fn tries_for_blessed(database: &Database) -> usize {
+    let others = database.len().saturating_sub(database.blessed());
+    let per_other = database.blessed().checked_div(others).unwrap_or(0);
+    32 * per_other.min(64)
 }
 
 #[inline(always)]
