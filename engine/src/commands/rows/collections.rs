@@ -95,7 +95,7 @@ static HIMPORT: &[Command] = &commands! {
         => "8.10.0" "hash" "O(1)" "Lists the subcommands of HIMPORT." "";
     "himport|prepare" -4 [DENYOOM] [HASH SLOW] [] ["request_policy:all_shards" CHANGES_SESSION] Server(himport::prepare)
         => "8.10.0" "hash" "O(N log N) with N fields." "Names a list of fields, for this connection." "fieldset=string field [field ...]";
-    "himport|set" -5 [WRITE DENYOOM] [WRITE HASH SLOW] [at(2, OW | UPDATE)] [] Server(himport::set)
+    "himport|set" -5 [WRITE DENYOOM] [WRITE HASH SLOW] [at(2, OW | UPDATE)] [BOUND_TO_NODE] Server(himport::set)
         => "8.10.0" "hash" "O(N) with N fields." "Replaces a hash by values for a prepared list of fields." "key fieldset=string value [value ...]";
 };
 
