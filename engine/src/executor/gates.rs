@@ -418,7 +418,10 @@ fn is_paused(state: &ServerState, command: &Command, flags: u32) -> bool {
         state.pauses.failover_pause_until_ms.is_none() && !state.pauses.shutting_down;
     let opens_slot =
         command.has(Properties::ASSIGNS_SLOT) && (!is_by_client || state.replies_need_replicas());
-    let is_journalled = command.has(Properties::CHANGES_SCRIPTS) && state.config.declares_group();
+    // A group journals its scripts. Only a handover needs the journal to stand still.
+    let is_journalled = command.has(Properties::CHANGES_SCRIPTS)
+        && state.config.declares_group()
+        && (!is_by_client || state.replication.group().is_handing_over());
     opens_slot || is_journalled || flags & (flag::WRITE | flag::MAY_REPLICATE) != 0
 }
 

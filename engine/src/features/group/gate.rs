@@ -10,7 +10,7 @@ use crate::cluster::Cluster;
 use crate::config::Config;
 use crate::data::error::CommandError;
 use crate::executor::gates::{LOADING, READ_ONLY, Verdict};
-use crate::executor::request::{effective_flags, queued_commands};
+use crate::executor::request::{effective_flags, queued_commands, queued_requests};
 use crate::executor::server_state::{Conditions, Pauses};
 use crate::executor::state::suspended::Suspended;
 use crate::executor::state::view::view;
@@ -128,7 +128,7 @@ pub(crate) fn debugs_leader(config: &Config, command: &Command, args: &[&[u8]]) 
         "set-skip-checksum-validation",
     ];
     let is_it = |name: &&str| args[1].eq_ignore_ascii_case(name.as_bytes());
-    let is_short = |seconds: f64| seconds * 1000.0 <= f64::from(config.group_timeout / 2);
+    let is_short = |seconds: f64| seconds * 1000.0 < f64::from(config.group_timeout);
     let is_nap = || {
         is_it(&"sleep")
             && args
@@ -205,8 +205,18 @@ pub(crate) fn check(
     let flags = effective_flags(cx.scripts, command, args);
     let changes_settings =
         || settings::needs_leader(cx.index, cx.replication, session, (command, args));
+    let asks_first = forwards(session) && cx.forwarding.relays.leader_may_refuse();
+    let debugs = |command: &Command, args: &[&[u8]]| {
+        debugs_leader(cx.config, command, args) && may_debug(cx.config, session)
+    };
     let (need, flags) = match &session.multi {
-        Some(multi) if command.is(flag::EXEC) && multi.aborted => return Some(Verdict::Pass),
+        Some(multi) if command.is(flag::EXEC) && multi.aborted => {
+            return Some(if asks_first {
+                Verdict::Forward
+            } else {
+                Verdict::Pass
+            });
+        }
         Some(multi) if command.is(flag::EXEC) && changes_settings() => {
             (Need::Leader, multi.flags | flag::MAY_REPLICATE)
         }
@@ -215,13 +225,14 @@ pub(crate) fn check(
             let needs = queued_commands(cx.index, cx.scripts, session)
                 .map(|(queued, flags)| need(queued, flags));
             let watches = is_watching.then_some(Need::Leader);
-            (needs.chain(watches).max()?, multi.flags)
+            let has_debug = multi.flags & flag::ADMIN != 0
+                && queued_requests(cx.index, session).any(|(queued, args)| debugs(queued, &args));
+            let others = watches.or(has_debug.then_some(Need::Data));
+            (needs.chain(others).max()?, multi.flags)
         }
         Some(_) if command.is(flag::UNQUEUED) => return None,
         _ if command.name == "info" => (need_of_info(cx.config, session, &args[1..]), flags),
-        _ if debugs_leader(cx.config, command, args) && may_debug(cx.config, session) => {
-            (Need::Data, flags)
-        }
+        _ if debugs(command, args) => (Need::Data, flags),
         _ if keeps_order_with_messages(session, command) => (Need::Clients, flags),
         _ => (need(command, flags), flags),
     };
@@ -253,7 +264,6 @@ pub(crate) fn check(
         return Some(refusal(cx, session, flags));
     }
     let is_paused = (cx.pauses.pause).is_some_and(|pause| pause.all || changes(flags));
-    let asks_first = forwards(session) && cx.forwarding.relays.leader_may_refuse();
     Some(match session.is(alert::MULTI) && !command.is(flag::EXEC) {
         true if asks_first => Verdict::Forward,
         true => Verdict::Pass,

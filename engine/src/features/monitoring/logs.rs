@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use super::state::logs::Logs;
 use super::state::slowlog::{Limits, SlowLog};
-use crate::client::Session;
+use crate::client::{Session, alert};
 use crate::config::Config;
 use crate::executor::describe::address_of_author;
 use crate::executor::redact::redacted;
@@ -51,7 +51,10 @@ impl Ended<'_> {
                 logs.counts_keys = hotkeys.record(now, &self.keys(), micros, bytes);
             }
         }
-        if command.flags & flag::SKIP_SLOWLOG != 0 {
+        let is_between_members = |session: &Session| {
+            session.is(alert::MEMBER) || session.is(alert::REPLICA) && config.declares_group()
+        };
+        if command.flags & flag::SKIP_SLOWLOG != 0 || client.is_some_and(is_between_members) {
             return;
         }
         let slow = self.micros.filter(|micros| is_slow(config, *micros));

@@ -6,7 +6,7 @@ use crate::client::{Session, alert, limits};
 use crate::data::error::{CommandError, Outcome};
 use crate::executor::server_state::Server;
 use crate::executor::state::sessions::Sessions;
-use crate::executor::table::{Command, flag};
+use crate::executor::table::{Command, Properties, flag};
 use crate::face::{ConnId, Now};
 use crate::features::memory::client_memory::Closing;
 
@@ -40,7 +40,9 @@ pub(crate) fn show(
     command: &Command,
     words: &[&[u8]],
 ) {
-    if command.flags & (flag::SKIP_MONITOR | flag::ADMIN) != 0 {
+    // (The leader shows a follower's transaction from its beginning.)
+    let comes_again = session.hears_from_leader && command.has(Properties::BEGINS_TRANSACTION);
+    if command.flags & (flag::SKIP_MONITOR | flag::ADMIN) != 0 || comes_again {
         return;
     }
     show_words(

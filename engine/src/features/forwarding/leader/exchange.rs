@@ -422,7 +422,9 @@ fn encode(
             instead.map_or_else(|| request.bytes.clone(), Bytes::from),
         );
     }
-    write_command(&mut bytes, &[b"MULTI"]);
+    // MONITOR shows it, so it is spelt like the client's EXEC.
+    let is_lower = request.bytes.ends_with(b"exec\r\n");
+    write_command(&mut bytes, &[if is_lower { b"multi" } else { b"MULTI" }]);
     for queued in session.multi.iter().flat_map(|multi| &multi.queue) {
         let command = cx.index.all()[usize::from(queued.number)];
         let (_, instead) = scripts::prepare(cx, session, command, || words(queued));

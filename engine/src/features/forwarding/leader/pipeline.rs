@@ -59,7 +59,8 @@ pub(super) fn command_entry(
     args: &[&[u8]],
 ) -> Entry {
     let request = Relayed::Command(KeptRequest::new(number, args));
-    if session.is(alert::MULTI) && !index.all()[number].is(flag::EXEC) {
+    let is_exec = index.all()[number].is(flag::EXEC);
+    if (session.multi.as_ref()).is_some_and(|multi| multi.aborted || !is_exec) {
         return Entry {
             request,
             count: 1,

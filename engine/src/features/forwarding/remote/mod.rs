@@ -6,10 +6,12 @@
 pub(crate) mod output;
 pub(crate) mod profile;
 
+use alloc::boxed::Box;
+
 use super::state::Forwarding;
 use super::state::receipts::{self, REPLY_MAX};
 use super::state::remotes::{Remote, Remotes};
-use crate::client::{Blocked, Session, alert};
+use crate::client::{Blocked, Multi, Session, alert};
 use crate::data::error::CommandError;
 use crate::executor::state::sessions::Sessions;
 use crate::executor::state::suspended::Suspended;
@@ -53,7 +55,9 @@ pub(crate) fn begin_request(remotes: &mut Remotes, session: &mut Session) -> Opt
         remote.running_from = Some(session.out.position());
     }
     if remote.asks_to_queue {
-        session.multi = Some(Default::default());
+        // (An EXEC is asked about only if its transaction has failed.)
+        let (aborted, empty) = (true, Multi::default());
+        session.multi = Some(Box::new(Multi { aborted, ..empty }));
         session.set(alert::MULTI, true);
     }
     let user = remote.unknown_user.as_deref()?;

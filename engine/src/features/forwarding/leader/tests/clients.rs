@@ -60,6 +60,26 @@ fn a_password_that_was_withdrawn_while_a_member_was_away_gets_nobody_in() {
 }
 
 #[test]
+fn the_slow_log_has_nothing_that_members_say_to_each_other() {
+    let mut group = Group::new();
+    let [client, _] = group.clients();
+    group.run(
+        client,
+        "CONFIG SET slowlog-log-slower-than 0|SLOWLOG RESET|SET k v",
+    );
+    group.trio.advance(500);
+    assert_eq!(group.run(client, "SLOWLOG LEN"), ":2");
+}
+
+#[test]
+fn a_pause_of_writes_lets_a_script_be_loaded() {
+    let mut group = Group::new();
+    let [client, _] = group.clients();
+    let replies = group.run(client, "CLIENT PAUSE 100000 WRITE|SCRIPT LOAD return");
+    assert!(replies.starts_with("+OK $40 "), "{replies}");
+}
+
+#[test]
 fn the_slow_log_names_the_client() {
     let mut group = Group::new();
     let [named, asker] = group.clients();
