@@ -451,7 +451,7 @@ fn damaged_elements_are_refused() {
         "RESTORE k undo-1 p * none '' ELEMENTS list 1 SET a 0 v 0",
         "RESTORE k undo-1 p * none '' ELEMENTS hash 2 SET a 0 v 0",
         "RESTORE k undo-1 p * none '' ELEMENTS hash 1 ADD a 0 x 0",
-        "RESTORE k undo-1 p * none '' ELEMENTS set 1 SET a 0 '' 5",
+        "RESTORE k undo-1 p * none '' ELEMENTS zset 1 SET a 0 1 5",
         "RESTORE k undo-1 p * none '' ELEMENTS ReJSON-RL 1 SET $..a 0 1 0",
         "RESTORE k undo-1 p * none '' RECEIPT other ELEMENTS hash 1 DEL a 0 '' 0",
         "DELETE k undo-1 p * ELEMENTS hash 1 SET a 0 v 0",
