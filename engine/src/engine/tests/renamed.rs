@@ -11,12 +11,12 @@ use crate::executor::table::Index;
 use crate::features::replication::tests::propagation::{AOF, INCREMENT, LIVES, live, told};
 use crate::features::replication::tests::replica::{asked, payloads, snapshot, synchronised};
 
-/// A configuration in which every command name gets the prefix `z`.
+/// A configuration in which every command name gets the prefix `q`, which makes no other command's name.
 fn all_renamed() -> String {
     let index = Index::default();
     let lines = index
         .callable()
-        .map(|c| format!("\nrename-command {0} z{0}", c.name));
+        .map(|c| format!("\nrename-command {0} q{0}", c.name));
     lines.collect()
 }
 
@@ -24,7 +24,7 @@ fn all_renamed() -> String {
 fn with_new_names(life: &str) -> String {
     let lines = life.split(';').map(|line| match line.trim() {
         time if time.starts_with('@') => time.into(),
-        command => format!("z{}", command.replace("redis.call('", "redis.call('z")),
+        command => format!("q{}", command.replace("redis.call('", "redis.call('q")),
     });
     lines.collect::<Vec<String>>().join(";")
 }
@@ -44,7 +44,7 @@ fn original_names_are_propagated() {
         let text = |words: &[u8]| String::from_utf8_lossy(words).to_lowercase();
         assert_eq!(text(&words), text(&told(&plain)), "{named}");
         let expected = plain.run("DEBUG DIGEST");
-        assert_eq!(node.run("zDEBUG DIGEST"), expected, "{named}");
+        assert_eq!(node.run("qDEBUG DIGEST"), expected, "{named}");
         let follows = config(&format!("replicaof 10.0.0.9 7000{renames}"));
         let mut replica = Node::start_at(follows, Disk::default(), node.now);
         let (conn, _) = asked(&mut replica);
@@ -53,10 +53,10 @@ fn original_names_are_propagated() {
         replica.receive(conn, empty);
         replica.advance(100);
         replica.receive(conn, &words);
-        assert_eq!(replica.run("zDEBUG DIGEST"), expected, "{named}");
+        assert_eq!(replica.run("qDEBUG DIGEST"), expected, "{named}");
         let mut again = node.restart(Loss::All, 0);
         assert_eq!(again.exited, None, "{named}: {:?}", again.log);
-        assert_eq!(again.run("zDEBUG DIGEST"), expected, "{named}");
+        assert_eq!(again.run("qDEBUG DIGEST"), expected, "{named}");
     }
 }
 
@@ -85,18 +85,18 @@ fn command_info_finds_new_names() {
 #[test]
 fn functions_and_publish_propagate_original_names() {
     let mut node = Node::start(config(&format!("{AOF}{}", all_renamed())), Disk::default());
-    let code = "#!lua name=l\\nredis.register_function('f', function(k) return redis.call('zset', k[1], 'v') end)";
-    assert_eq!(node.run(&format!("zFUNCTION LOAD \"{code}\"")), "$1 l");
-    assert_eq!(node.run("zFCALL f 1 a"), "+OK");
-    assert_eq!(node.run("zFLUSHDB"), "+OK");
-    assert_eq!(node.run("zFCALL f 1 b"), "+OK");
+    let code = "#!lua name=l\\nredis.register_function('f', function(k) return redis.call('qset', k[1], 'v') end)";
+    assert_eq!(node.run(&format!("qFUNCTION LOAD \"{code}\"")), "$1 l");
+    assert_eq!(node.run("qFCALL f 1 a"), "+OK");
+    assert_eq!(node.run("qFLUSHDB"), "+OK");
+    assert_eq!(node.run("qFCALL f 1 b"), "+OK");
     let words = String::from_utf8_lossy(&told(&node)).to_uppercase();
     for name in ["$8\r\nFUNCTION\r\n", "$7\r\nFLUSHDB\r\n", "$3\r\nSET\r\n"] {
         assert!(words.contains(name), "{name} in {words}");
     }
     let mut again = node.restart(Loss::All, 0);
-    assert_eq!(again.run("zFCALL f 1 c"), "+OK", "{:?}", again.log);
-    assert_eq!(again.run("zDBSIZE"), ":2");
+    assert_eq!(again.run("qFCALL f 1 c"), "+OK", "{:?}", again.log);
+    assert_eq!(again.run("qDBSIZE"), ":2");
 }
 
 /// Redis propagates the new names: its files and its stream can be read with the same configuration.
