@@ -21,6 +21,7 @@ use crate::replication::to_acknowledge;
 pub(crate) fn after_reply(state: &mut ServerState, session: &mut Session, now: Now, start: u64) {
     finish_reply(state, session, start);
     if !state.keyspace.events.is_empty() {
+        state.forwarding.remotes.end_reply(session);
         pubsub::publish_events(&mut Delivery!(state), Some(session), now);
     }
     if state.keyspace.watches.tracking.any_due() {

@@ -308,7 +308,7 @@ fn execute_or_forward(
     if let Gated::Forward(number) = execute::process_inlined(state, session, now, request) {
         forwarding::process(state, session, now, number, request.args);
     } else if state.is(Conditions::NOT_SERVING) {
-        forwarding::note_change(state, session.conn);
+        forwarding::note_command(state, session);
     }
 }
 

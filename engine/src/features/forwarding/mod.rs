@@ -65,6 +65,21 @@ pub(crate) fn process(
     }
 }
 
+/// A client has executed a command at a server that does not serve its group.
+#[cold]
+pub(crate) fn note_command(state: &mut ServerState, session: &Session) {
+    let subscribes = |command: &Command| match command.is(flag::EXEC) {
+        true => session.transaction_flags & flag::PUBSUB != 0,
+        false => command.has(Properties::SUBSCRIBES | Properties::SUBSCRIBES_TO_PATTERNS),
+    };
+    let command = (session.last_command).map(|number| state.index.all()[usize::from(number)]);
+    let relays = &mut state.forwarding.relays;
+    if !relays.hears_here && session.multi.is_none() && command.is_some_and(subscribes) {
+        relays.late_subscribers.insert(session.conn);
+    }
+    note_change(state, session.conn);
+}
+
 /// A client is new, or has executed a command at a server that does not serve its group: the leader may have to hear of that.
 #[cold]
 pub(crate) fn note_change(state: &mut ServerState, conn: ConnId) {

@@ -49,6 +49,7 @@ pub(super) fn entry(frame: Frame, bytes: &[u8]) -> Entry {
             Some(true) | None => Effect::Journalled,
         },
         asks_to_queue: false,
+        may_block: false,
         script: None,
     }
 }

@@ -34,19 +34,6 @@ pub(super) fn update(state: &mut ServerState, now: Now, conn: ConnId) {
     }
 }
 
-/// A client has executed a command here: notes if that was a subscription, for which there was no leader.
-pub(super) fn note_subscription(state: &mut ServerState, conn: ConnId) {
-    let (relays, session) = (
-        &mut state.forwarding.relays,
-        state.sessions.clients.get(conn),
-    );
-    let is_alone = relays.tunnel.is_none() || relays.route.is_here();
-    let subscribes = |it: &Session| is_to_hear_from_leader(relays, it) && hears_whole_group(it);
-    if is_alone && session.is_some_and(subscribes) {
-        relays.late_subscribers.insert(conn);
-    }
-}
-
 pub(super) fn is_to_hear_from_leader(relays: &Relays, session: &Session) -> bool {
     leader_gate::forwards(session) && !relays.hears_here && !session.is(alert::READONLY)
 }

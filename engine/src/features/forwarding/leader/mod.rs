@@ -94,7 +94,6 @@ pub(crate) fn advance(state: &mut ServerState, now: Now, woken: &[ConnId]) {
     let has_news = tunnel::advance(state, now);
     begin_hearing_here(state, now);
     for conn in core::mem::take(&mut state.forwarding.relays.changed) {
-        mirror::note_subscription(state, conn);
         mirror::update(state, now, conn);
     }
     if has_moved || has_news {

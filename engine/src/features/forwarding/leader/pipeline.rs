@@ -27,7 +27,7 @@ use crate::features::group::state::GroupState;
 use crate::features::long_commands::state::KeptRequest;
 use crate::features::scripting::state::Scripts;
 use crate::replication::Replication;
-use crate::resp::{Decoded, Limits, Partial, decode};
+use crate::resp::{Decoded, Limits, Partial, decode, split_words};
 
 view! {
     /// What decides whether the next request of a pipeline goes to the leader, too.
@@ -66,6 +66,7 @@ pub(super) fn command_entry(
             count: 1,
             effect: Effect::None,
             asks_to_queue: true,
+            may_block: false,
             script: None,
         };
     }
@@ -85,6 +86,7 @@ pub(super) fn command_entry(
         count: (queue.count() + usize::from(session.is(alert::MULTI)) + 1) as u64,
         effect: writes.unwrap_or(effects.fold(effect(number), Effect::max)),
         asks_to_queue: false,
+        may_block: index.all()[number].is(flag::BLOCKING),
         script: None,
     }
 }
@@ -161,12 +163,17 @@ fn next_command(cx: &Batching<'_>, session: &Session, bytes: &[u8]) -> Option<(u
         unauthenticated: false,
     };
     let mut places = Vec::new();
-    let decoded = decode(bytes, &mut Partial::default(), &mut places, &limits);
-    let Ok(Decoded::Command { len, .. }) = decoded else {
-        return None;
-    };
-    let args: Vec<&[u8]> = places.iter().map(|place| place.of(bytes)).collect();
-    let named @ (number, command) = resolve(&args, cx.index.find(args[0])).ok()?;
+    let inline_words;
+    let (len, args): (_, Vec<&[u8]>) =
+        match decode(bytes, &mut Partial::default(), &mut places, &limits).ok()? {
+            Decoded::Command { len, .. } => (len, places.iter().map(|it| it.of(bytes)).collect()),
+            Decoded::Inline { len, line } => {
+                inline_words = split_words(&bytes[..line])?;
+                (len, inline_words.iter().map(Vec::as_slice).collect())
+            }
+            Decoded::Empty { .. } | Decoded::Incomplete => return None,
+        };
+    let named @ (number, command) = resolve(&args, cx.index.find(args.first()?)).ok()?;
     let is_allowed =
         !session.is(alert::LIMITED) || Permissions!(cx).check(session, named, &args).is_ok();
     let follows = is_allowed

@@ -9,13 +9,12 @@ pub(crate) mod profile;
 use alloc::boxed::Box;
 
 use super::state::Forwarding;
-use super::state::receipts::{self, REPLY_MAX};
+use super::state::receipts;
 use super::state::remotes::{Remote, Remotes};
 use crate::client::{Blocked, Multi, Session, alert};
 use crate::data::error::CommandError;
 use crate::executor::state::sessions::Sessions;
 use crate::executor::state::suspended::Suspended;
-use crate::executor::table::flag;
 use crate::face::Now;
 use crate::journal::Journal;
 
@@ -47,7 +46,7 @@ pub(crate) fn begin_request(remotes: &mut Remotes, session: &mut Session) -> Opt
     let remote = remotes.get_mut(session.conn)?;
     let is_repeated = core::mem::take(&mut session.repeats_request);
     if !is_repeated {
-        end_request(remote, session);
+        remote.end_request(session);
         session.transaction_flags = 0;
     }
     // (A request of memcached's is repeated for each step of its reply.)
@@ -85,30 +84,8 @@ pub(crate) fn after_request(remotes: &mut Remotes, suspended: &Suspended, sessio
 /// Notes the end of the session's request, if that has come.
 pub(crate) fn look_at(remote: &mut Remote, suspended: &Suspended, session: &Session) {
     if remote.running_from.is_some() && progress(suspended, session) == Progress::Ended {
-        end_request(remote, session);
+        remote.end_request(session);
     }
-}
-
-fn end_request(remote: &mut Remote, session: &Session) {
-    let Some(start) = remote.running_from.take() else {
-        return;
-    };
-    let reply = start..session.out.position();
-    // A session that is closing may give up a long command before it has had an effect.
-    if reply.is_empty() && !session.is(alert::FORWARDED_MEMCACHED) {
-        return;
-    }
-    if remote.receipts_due > 0 {
-        remote.receipts_due -= 1;
-        let fits = reply.end - start <= REPLY_MAX as u64 && start >= session.out.sent();
-        // (An administrative command in a transaction may show a password. Messages would come again from their batch.)
-        let is_plain = session.transaction_flags & flag::ADMIN == 0 && session.muted_from <= start;
-        let bytes = (fits && is_plain).then(|| session.out.since(start));
-        receipts::write(&mut remote.receipts, remote.number, bytes.as_deref());
-    }
-    remote.replies.push_back(reply);
-    remote.number = remote.number.wrapping_add(1);
-    (remote.is_known_blocked, remote.is_known_running) = (false, false);
 }
 
 /// Gives a request that has begun a receipt without a reply, once.

@@ -108,7 +108,7 @@ pub(crate) struct Question {
 pub(crate) struct Opening {
     pub id: u64,
     pub age_ms: u64,
-    /// The client has changed its subscriptions while its member had no leader.
+    /// The client has subscribed while its member had no leader.
     pub is_late: bool,
     pub listener: Listener,
     pub peer: Address,

@@ -33,7 +33,7 @@ pub(crate) struct Relays {
     pub is_refused: bool,
     /// This server's subscribers have had the messages up to this offset of this replication history.
     pub heard: (Vec<u8>, u64),
-    /// Those that have changed their subscriptions since, without a leader.
+    /// Those that have subscribed since, without a leader.
     pub late_subscribers: BTreeSet<ConnId>,
     /// This server leads, and gives its clients their messages and invalidations itself.
     pub hears_here: bool,
@@ -198,6 +198,7 @@ pub(crate) struct Entry {
     pub effect: Effect,
     /// The request is a part of a transaction, and only asks whether the leader would queue it.
     pub asks_to_queue: bool,
+    pub may_block: bool,
     /// The script that it gives to the leader.
     pub script: Option<Sha>,
 }
@@ -266,8 +267,12 @@ impl Relays {
         (self.tunnel.as_ref()).is_some_and(|tunnel| tunnel.may_refuse && tunnel.is_open())
     }
 
-    /// Whether a client waits for replies that do not depend on other clients.
+    /// Whether a client waits for replies that do not depend on other clients. Otherwise it ends as soon as it has left: sent again,
+    /// its blocking command would take an element for nobody.
     pub(crate) fn works_for(&self, conn: ConnId) -> bool {
-        (self.by_client.get(&conn)).is_some_and(|relay| !relay.is_blocked)
+        (self.by_client.get(&conn)).is_some_and(|relay| match relay.stage {
+            Stage::UnderWay { .. } => !relay.is_blocked,
+            _ => !relay.entries[0].may_block,
+        })
     }
 }

@@ -6,8 +6,11 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use super::frames::Question;
+use super::receipts::{self, REPLY_MAX};
+use crate::client::{Session, alert};
 use crate::face::ConnId;
 use crate::replication::ReplId;
+use reprise_keyspace::command_spec::flag;
 
 /// A tunnel with this many unsent bytes takes no more output. That stays with the sessions then, under their own limits.
 pub(crate) const UNSENT_MAX: usize = 1 << 20;
@@ -98,6 +101,32 @@ pub(crate) struct Remote {
     pub unknown_user: Option<Box<[u8]>>,
 }
 
+impl Remote {
+    /// The reply to the running request ends with the session's output so far.
+    pub(crate) fn end_request(&mut self, session: &Session) {
+        let Some(start) = self.running_from.take() else {
+            return;
+        };
+        let reply = start..session.out.position();
+        // A session that is closing may give up a long command before it has had an effect.
+        if reply.is_empty() && !session.is(alert::FORWARDED_MEMCACHED) {
+            return;
+        }
+        if self.receipts_due > 0 {
+            self.receipts_due -= 1;
+            let fits = reply.end - start <= REPLY_MAX as u64 && start >= session.out.sent();
+            // (An administrative command in a transaction may show a password. Messages would come again from their batch.)
+            let is_plain =
+                session.transaction_flags & flag::ADMIN == 0 && session.muted_from <= start;
+            let bytes = (fits && is_plain).then(|| session.out.since(start));
+            receipts::write(&mut self.receipts, self.number, bytes.as_deref());
+        }
+        self.replies.push_back(reply);
+        self.number = self.number.wrapping_add(1);
+        (self.is_known_blocked, self.is_known_running) = (false, false);
+    }
+}
+
 impl Remotes {
     /// Takes a connection as a tunnel. Returns the earlier one of that process.
     pub(crate) fn add_tunnel(&mut self, conn: ConnId, origin: u64) -> Option<ConnId> {
@@ -165,6 +194,18 @@ impl Remotes {
     /// The number of remote sessions.
     pub(crate) fn len(&self) -> usize {
         self.slots.len() - self.free.len()
+    }
+
+    /// A command of a session has its reply, and messages are about to follow. A receipt must not have these.
+    pub(crate) fn end_reply(&mut self, session: &Session) {
+        // (The reply to an administrative transaction may still change.)
+        let is_final = session.blocked.is_none() && session.transaction_flags & flag::ADMIN == 0;
+        if session.is(alert::SUBSCRIBED)
+            && is_final
+            && let Some(remote) = self.get_mut(session.conn)
+        {
+            remote.end_request(session);
+        }
     }
 
     /// A remote session's request has begun or ended.

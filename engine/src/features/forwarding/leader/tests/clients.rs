@@ -304,6 +304,24 @@ fn a_monitor_sees_the_clients_of_all_members_under_each_leader() {
 }
 
 #[test]
+fn an_inline_pipeline_is_forwarded_whole() {
+    let mut group = Group::new();
+    let [(member, n), _] = group.clients();
+    let node = group.trio.node(member);
+    node.receive(
+        crate::engine::tests::node::client(n),
+        b"INCR n\r\nINCR 'n'\r\nINCR n\r\n",
+    );
+    let relays = &node.engine.state.forwarding.relays.by_client;
+    assert_eq!(
+        Vec::from_iter(relays.values().map(|it| it.entries.len())),
+        [3]
+    );
+    group.trio.advance(40);
+    assert_eq!(group.heard((member, n)), ":1 :2 :3");
+}
+
+#[test]
 fn long_requests_and_replies_pass_whole() {
     let mut group = Group::new();
     let [client, _] = group.clients();

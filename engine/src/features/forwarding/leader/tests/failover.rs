@@ -94,6 +94,32 @@ fn a_worker_that_has_waited_for_long_gets_its_job_once() {
 }
 
 #[test]
+fn a_worker_that_leaves_during_an_election_takes_no_job() {
+    let mut group = Group::new();
+    let (workers, late_workers) = (group.clients(), group.clients());
+    for worker in workers {
+        group.send(worker, "BLPOP jobs 0");
+    }
+    group.trio.kill(group.leader, reprise_test_disk::Loss::All);
+    for worker in late_workers {
+        group.send(worker, "BLPOP jobs 0");
+    }
+    for (member, n) in [workers, late_workers].concat() {
+        let (node, conn) = (
+            group.trio.node(member),
+            crate::engine::tests::node::client(n),
+        );
+        // The runtime reports the end of a connection only then.
+        assert!(!node.engine.works_for(conn));
+        node.lose(conn);
+    }
+    let [producer, _] = group.clients();
+    group.send(producer, "RPUSH jobs a|LLEN jobs");
+    group.trio.advance(2500);
+    assert_eq!(group.heard(producer), ":1 :1");
+}
+
+#[test]
 fn a_blocked_command_keeps_its_timeout() {
     for is_killed in [false, true] {
         let mut group = Group::new();

@@ -111,3 +111,24 @@ fn a_subscriber_of_a_leader_without_a_majority_gets_no_reply_to_nothing() {
     group.trio.advance(4000);
     assert!(group.is_closed(subscriber) && group.heard(subscriber).is_empty());
 }
+
+#[test]
+fn a_subscriber_that_also_sends_commands_outlasts_the_leader() {
+    let mut group = Group::new();
+    let clients = group.clients();
+    for client in clients {
+        group.run(client, &format!("HELLO 3|SUBSCRIBE {}", client.0));
+    }
+    group.deafen(Group::tunnel);
+    for client in clients {
+        assert_eq!(
+            group.run(client, &format!("PUBLISH {} 1|MULTI", client.0)),
+            ""
+        );
+    }
+    group.kill_leader();
+    for client in clients {
+        let expected = format!(">3 $7 message $1 {} $1 1 :1 +OK", client.0);
+        assert_eq!(group.heard(client), expected);
+    }
+}
