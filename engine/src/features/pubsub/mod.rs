@@ -196,7 +196,8 @@ pub(crate) fn deliver_by_prefix(
     let is_of_member = is_member && announced::is_own_channel(scope, channel);
     let is_held = !is_of_member && commits_messages(cx);
     if is_held {
-        cx.sessions.batches.add(&cx.keyspace.journal, message);
+        let (journal, effects) = (&cx.keyspace.journal, &cx.keyspace.effects);
+        cx.sessions.batches.add(journal, message, effects.is_open());
     }
     let hears = |clients: &Clients, conn: ConnId| match is_of_member {
         true => !conn.is_remote(),

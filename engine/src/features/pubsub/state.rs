@@ -56,6 +56,10 @@ pub(crate) struct Batches {
     open: Vec<u8>,
     open_from: Option<u64>,
     is_full: bool,
+    /// If that batch ends with messages of one script or transaction: where they begin, and the journal's end at that time.
+    nested: Option<(usize, u64)>,
+    /// That batch has the messages of a script or transaction that was suspended at the end of a turn.
+    is_waiting: bool,
     /// For each journalled batch: from the offset for which its messages are held, to its end.
     journalled: VecDeque<Range<u64>>,
     released: u64,
@@ -66,8 +70,13 @@ pub(crate) struct Batches {
 }
 
 impl Batches {
-    pub(crate) fn add(&mut self, journal: &Journal, message: Message<'_>) {
+    /// `is_nested`: the message is published within a script or transaction.
+    pub(crate) fn add(&mut self, journal: &Journal, message: Message<'_>, is_nested: bool) {
         self.open_from.get_or_insert(journal.end() + 1);
+        let same = self.nested.filter(|(_, end)| *end == journal.end());
+        self.nested = is_nested.then(|| same.unwrap_or((self.open.len(), journal.end())));
+        // (The first message of a script must not vanish behind a mark that is journalled without it.)
+        self.is_full &= self.nested.is_none_or(|(start, _)| start < self.open.len());
         if self.is_full {
             return;
         }
@@ -86,12 +95,33 @@ impl Batches {
         &self.open
     }
 
-    /// That batch was journalled, and ends at this offset.
-    pub(crate) fn close(&mut self, end: u64) {
-        (self.journalled).extend(self.open_from.take().map(|from| from..end));
-        self.open.clear();
-        self.open.shrink_to(16 << 10);
-        self.is_full = false;
+    /// Takes the messages that are to be journalled with this turn's receipts; [`Batches::on_journalled`] has to follow. Those of a
+    /// script or transaction that `is_suspended` stay, to be committed with its writes. `has_writes`: the turn has some.
+    pub(crate) fn take(
+        &mut self,
+        journal: &Journal,
+        is_suspended: bool,
+        has_writes: bool,
+    ) -> Vec<u8> {
+        let nested = (self.nested.take()).filter(|(_, end)| is_suspended && *end == journal.end());
+        self.is_waiting &= is_suspended;
+        if self.is_waiting {
+            // Other clients may have gone on meanwhile, whose messages are behind those that wait.
+            let mut unknown = Vec::new();
+            if has_writes {
+                postcard::to_extend(&Head::None, &mut unknown).expect("plain data");
+            }
+            return unknown;
+        }
+        let rest = nested.map_or_else(Vec::new, |(start, _)| self.open.split_off(start));
+        (self.is_waiting, self.is_full) = (!rest.is_empty(), false);
+        core::mem::replace(&mut self.open, rest)
+    }
+
+    /// What was taken is in the journal, which ends at this offset.
+    pub(crate) fn on_journalled(&mut self, end: u64) {
+        let from = self.open_from.take_if(|_| !self.is_waiting);
+        self.journalled.extend(from.map(|from| from..end));
     }
 
     /// The offset for which a message is held that is given to a subscriber now.
@@ -128,5 +158,37 @@ impl Batches {
     /// Whether all subscribers have exactly the messages up to [`Batches::released`].
     pub(crate) fn is_exact(&self) -> bool {
         !self.has_postponed && self.released >= self.late_until
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_messages_before_a_suspended_script_are_journalled_with_their_writes() {
+        let (mut journal, mut batches) = (Journal::new(0), Batches::default());
+        let [earlier, nested] = [b"1", b"2"].map(|text| Message {
+            scope: Scope::Channel,
+            channel: b"news",
+            text,
+        });
+        batches.add(&journal, earlier, false);
+        journal.append_command(&["PUBLISH", "news", "1"].map(str::as_bytes));
+        batches.add(&journal, nested, true);
+        assert_eq!(
+            read(&batches.take(&journal, true, true)),
+            Some([earlier].into())
+        );
+        batches.on_journalled(journal.end());
+        assert_eq!(batches.release(&journal, journal.end()), 0);
+        assert!(batches.take(&journal, true, false).is_empty());
+        assert_eq!(read(&batches.take(&journal, true, true)), None);
+        assert_eq!(
+            read(&batches.take(&journal, false, true)),
+            Some([nested].into())
+        );
+        batches.on_journalled(journal.end());
+        assert_eq!(batches.release(&journal, journal.end()), journal.end());
     }
 }

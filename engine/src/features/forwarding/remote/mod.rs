@@ -131,17 +131,14 @@ pub(crate) fn journal_receipts(
         runs
     });
     remotes.active = active;
-    // (The messages of a suspended script or transaction are committed with its writes.)
-    let has_messages = !batches.open().is_empty() && !suspended.owns_data();
-    if has_messages {
-        receipts::write(&mut record, receipts::OF_MESSAGES, Some(batches.open()));
+    let messages = batches.take(journal, suspended.owns_data(), has_writes);
+    if !messages.is_empty() {
+        receipts::write(&mut record, receipts::OF_MESSAGES, Some(&messages));
     }
     if !record.is_empty() {
         forwarding.receipts.journal(journal, now, &record);
     }
-    if has_messages {
-        batches.close(journal.end());
-    }
+    batches.on_journalled(journal.end());
     for inlet in remotes.tunnels.values_mut() {
         if let Some((_, offset)) = &mut inlet.question {
             offset.get_or_insert(journal.data_end());
