@@ -86,6 +86,7 @@ impl Engine {
             Up::Ready(_) if !state.replication.group().leads() => {}
             Up::Ready(since) => {
                 inlet.ready_at = Some(state.keyspace.journal.data_end());
+                output::tell_history(inlet, state.replication.ids());
                 let conns = Vec::from_iter(inlet.by_handle.values().copied());
                 let with_lateness = |conn| Some((conn, remotes.get_mut(conn)?.is_late));
                 let sessions = Vec::from_iter(conns.into_iter().filter_map(with_lateness));
@@ -357,7 +358,8 @@ impl Engine {
         }
         let out = &mut inlet.unsent;
         let progress = inlet.hears_until.map_or(committed, |it| it.min(committed));
-        let has_sent_all = inlet.is_welcome && inlet.stalled.is_empty() && batches.is_exact();
+        let has_sent_all =
+            inlet.ready_at.is_some() && inlet.stalled.is_empty() && batches.is_exact();
         if has_sent_all && progress > 0 && (is_due || !out.is_empty()) {
             frames::write(out, &Down::Progress(progress), b"");
         }

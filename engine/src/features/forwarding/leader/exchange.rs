@@ -250,7 +250,9 @@ impl Exchange<'_> {
         } else if has_run {
             self.note_success();
         }
-        if is_exec && let Some(mirror) = self.mirror() {
+        // (After a reply from a receipt, the client's new session at the leader still watches.)
+        let is_direct = matches!(self.relay.stage, Stage::UnderWay { .. });
+        if let Some(mirror) = self.mirror().filter(|_| is_exec && is_direct) {
             mirror.watches = Watches::None;
         }
         match has_run && self.is_info() {

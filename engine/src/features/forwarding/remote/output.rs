@@ -81,12 +81,18 @@ pub(crate) fn send(
     true
 }
 
+/// Tells a member which history this leader's offsets belong to, unless it knows.
+pub(crate) fn tell_history(inlet: &mut Inlet, ids: &Ids) {
+    if inlet.history.replace(ids.current()) != Some(ids.current()) {
+        let id = ids.current();
+        frames::write(&mut inlet.unsent, &Down::History, id.as_str().as_bytes());
+    }
+}
+
 /// This server serves, and has committed its journal up to this offset: welcomes a member, and answers its question.
 pub(crate) fn take_requests(inlet: &mut Inlet, (ids, receipts): (&Ids, &Receipts), committed: u64) {
+    tell_history(inlet, ids);
     let out = &mut inlet.unsent;
-    if inlet.history.replace(ids.current()) != Some(ids.current()) {
-        frames::write(out, &Down::History, ids.current().as_str().as_bytes());
-    }
     if !core::mem::replace(&mut inlet.is_welcome, true) {
         frames::write(out, &Down::Welcome(committed), b"");
     }
@@ -121,7 +127,7 @@ pub(crate) fn dismiss(
         return;
     };
     inlet.ending_us = Some(now.mono_us);
-    let is_between_batches = sessions.batches.open().is_empty() && sessions.batches.is_exact();
+    let is_between_batches = sessions.batches.open().is_empty();
     inlet.hears_until = Some(u64::from(is_between_batches) * journal.end());
     for conn in Vec::from_iter(inlet.by_handle.values().copied()) {
         let (Some((remote, inlet)), Some(mut session)) =

@@ -207,12 +207,10 @@ fn the_links_between_members_are_no_clients() {
     let mut group = Group::new();
     let [client, other] = group.clients();
     let (stream, tunnel) = (group.stream(other.0), group.tunnel(other.0));
+    group.trio.advance(40);
     // (Each member has one more client.)
-    assert!(
-        group
-            .run(client, "INFO clients")
-            .contains(" connected_clients:5 ")
-    );
+    let text = group.run(client, "INFO clients");
+    assert!(text.contains(" connected_clients:5 "), "{text}");
     assert_eq!(group.run(client, "CLIENT KILL SKIPME yes"), ":4");
     assert!(group.is_closed(other));
     assert_eq!(

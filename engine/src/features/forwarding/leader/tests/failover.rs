@@ -174,17 +174,35 @@ fn a_watch_outlives_its_leader_and_misses_no_change() {
 }
 
 #[test]
+fn a_transaction_whose_reply_comes_from_the_log_leaves_no_watch_behind() {
+    let mut group = Group::new();
+    let clients = group.clients();
+    for client in clients {
+        assert_eq!(group.run(client, &format!("WATCH k{}", client.0)), "+OK");
+    }
+    group.deafen(Group::tunnel);
+    for client in clients {
+        group.send(client, &format!("MULTI|INCR k{}|EXEC", client.0));
+    }
+    group.kill_leader();
+    for client in clients {
+        let replies = group.run(client, &format!("INCR k{0}|MULTI|INCR k{0}|EXEC", client.0));
+        assert_eq!(replies, "+OK +QUEUED *1 :1 :2 +OK +QUEUED *1 :3");
+    }
+}
+
+#[test]
 fn a_transaction_waits_until_its_member_knows_whether_a_watched_key_has_changed() {
     let mut group = Group::new();
     let [client, _] = group.clients();
-    assert_eq!(group.run(client, "WATCH k"), "+OK");
-    let (stream, tunnel) = (group.stream(client.0), group.tunnel(client.0));
+    // (A follower that is behind would replace a link that has been silent for long.)
+    assert_eq!(group.run(client, "SET other 1|WATCH k"), "+OK +OK");
+    let tunnel = group.tunnel(client.0);
+    let stream = group.stream(client.0);
     group.trio.deaf.push(stream);
-    let writer = group.connect(group.leader);
-    assert_eq!(group.run(writer, "SET k 1"), "+OK");
-    assert_eq!(group.stream(client.0), stream);
+    group.trio.write("SET k 1");
     group.trio.cut(|end| end == tunnel);
-    group.trio.advance(100);
+    group.trio.advance(40);
     assert_eq!(group.run(client, "MULTI|SET k 2|EXEC"), "+OK +QUEUED");
     group.trio.deaf.clear();
     group.trio.advance(100);
