@@ -194,6 +194,9 @@ impl World<'_> {
         self.site.rig.crash(lost);
         if self.servers > 1 {
             self.site.reconnect(self.servers);
+        } else {
+            // As in the runtime, the next process has a new monotonic clock.
+            self.site.rig.now.mono_us = 1;
         }
         if self.servers == 1 || self.rng.chance(500) {
             self.site.rig.boot(lost);

@@ -56,7 +56,7 @@ struct Machine {
 }
 
 pub(crate) struct Rig {
-    now: Now,
+    pub(crate) now: Now,
     seeds: Rng,
     machines: Vec<Machine>,
     /// For each client: its server, its connection there, and the bytes that it has not read.

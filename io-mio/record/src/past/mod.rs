@@ -69,6 +69,8 @@ pub struct Gap {
     pub from_us: u64,
     /// When the gap ends.
     pub until_us: u64,
+    /// Another process is known to have written the file after it. Of an undo, at most the last moments before a crash are missing.
+    pub is_restart: bool,
 }
 
 impl Gap {
@@ -239,6 +241,9 @@ impl Past {
             },
             from_us: span.last_known_us().min(next.header.now.unix_us),
             until_us: next.header.now.unix_us,
+            // (Each process's monotonic clock begins at zero.)
+            is_restart: matches!(next.header.content, crate::file::Content::Calls { .. })
+                || next.header.now.mono_us < span.time(span.last_known_us()).mono_us,
         }))
     }
 
@@ -252,6 +257,7 @@ impl Past {
             },
             from_us: last.last_known_us(),
             until_us: u64::MAX,
+            is_restart: false,
         }
     }
 

@@ -49,6 +49,8 @@ pub(crate) struct Pass {
     is_repeated: bool,
     /// When all data was last replaced, if it was since the first of them.
     pub loaded_us: u64,
+    /// Nothing has changed since a restart, so data that is loaded now is the server's own.
+    is_starting: bool,
     /// How many changes came from a primary that has not told their authors, if the request is about a client.
     pub unattributed: u64,
 }
@@ -126,14 +128,14 @@ impl Pass {
             Point::End,
             Order::Oldest,
             &mut |found| {
-                while gaps.next_if(|gap| gap.before <= found.id).is_some() {
-                    pass.add_gap(request.to);
+                while let Some(gap) = gaps.next_if(|gap| gap.before <= found.id) {
+                    pass.add_gap(gap.is_restart, request.to);
                 }
                 pass.add_change(choice, found, share);
                 true
             },
         )?;
-        gaps.for_each(|_| pass.add_gap(request.to));
+        gaps.for_each(|gap| pass.add_gap(gap.is_restart, request.to));
         for (db, keys) in &mut pass.named {
             (keys.values_mut()).for_each(|key| catch_up(key, *db, &pass.database_events));
         }
@@ -164,8 +166,9 @@ impl Pass {
         self.databases.get(&db).unwrap_or(&self.rest)
     }
 
-    fn add_gap(&mut self, to: Option<Point>) {
-        self.add_wholesale(None, Event::Gap(to));
+    fn add_gap(&mut self, is_restart: bool, to: Option<Point>) {
+        self.is_starting = is_restart;
+        self.add_wholesale(None, Event::Gap(to, is_restart));
         match to {
             Some(to) if self.definitions.is_empty() => self.definitions.push((to, Point::End)),
             _ => self.is_in_definition_run = false,
@@ -175,9 +178,12 @@ impl Pass {
     fn add_change(&mut self, choice: &Choice<'_>, found: &RecordedChange<'_>, share: &mut Share) {
         let (selector, change) = (choice.selector, found.change);
         let request = selector.request;
+        let is_start = std::mem::take(&mut self.is_starting);
         if change.replaces_all() {
             self.loaded_us = change.unix_us;
-            return self.add_gap(request.to);
+            self.add_gap(is_start, request.to);
+            self.is_starting = false;
+            return;
         }
         let is_elsewhere = || found.only_key().is_some_and(|key| !share.has(key));
         if self.is_repeated && self.linked.is_empty() && is_elsewhere() {

@@ -10,7 +10,8 @@ pub(crate) enum Event {
     /// Any other write.
     Written(Write),
     /// The key may have changed without a trace. With a point, that is to be undone, too, and the key was right there.
-    Gap(Option<Point>),
+    /// With whether it is only a restart.
+    Gap(Option<Point>, bool),
     /// The key has come from another node of the cluster.
     Arrived,
     /// The key has gone to another node, by this change.
@@ -64,7 +65,7 @@ pub(crate) struct Track {
     pub has_increments: bool,
     /// After that the key has been at another node, where an undo may have taken the increment back.
     pub was_away_with_increments: bool,
-    /// After that the recording has a gap, in which an undo may have. The number does not tell, since others may have added as much.
+    /// After that the recording has paused, while an undo may have. The number does not tell, since others may have added as much.
     pub has_gap_after_increments: bool,
     /// The key has elements of chosen changes and of later writes, since nobody has replaced it after them.
     pub is_mixed: bool,
@@ -102,10 +103,11 @@ impl Track {
                 self.has_client_write |= write.kind == WriteKind::Client;
                 self.later = Some(write);
             }
-            Event::Gap(right) => {
+            Event::Gap(right, is_restart) => {
                 let right = right.filter(|_| !self.has_arrived);
                 self.before = self.before.or(right.zip(right));
-                (self.has_gap, self.has_gap_after_increments) = (true, self.has_increments);
+                self.has_gap = true;
+                self.has_gap_after_increments |= self.has_increments && !is_restart;
             }
             // Back again: what it has been through meanwhile is not recorded here.
             Event::Arrived if self.left.take().is_some() => {
@@ -186,7 +188,7 @@ mod tests {
 
     #[test]
     fn a_key_that_came_with_its_slot_is_not_taken_back_to_before_that() {
-        let restart = Event::Gap(Some(Point::Time(1)));
+        let restart = Event::Gap(Some(Point::Time(1)), true);
         assert_eq!(after(&[restart]).wanted(false), Some(Point::Time(1)));
         assert_eq!(
             after(&[restart, Event::Arrived, restart]).wanted(false),
