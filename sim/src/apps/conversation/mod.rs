@@ -246,6 +246,13 @@ impl Client {
                 false => Err(End::Interrupted(error)),
             };
         }
+        // A script in a transaction is refused within the reply to EXEC.
+        if let Reply::Array(results) = reply
+            && let ([result], Request::Exec { .. }) = (&results[..], request)
+            && let Some(error) = refusal(result)?
+        {
+            return Err(End::Interrupted(error));
+        }
         self.view.on_reply(all, request, reply)?;
         if request == Request::Read
             && let Some(leader) = leader(env)
