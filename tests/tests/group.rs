@@ -371,7 +371,9 @@ fn a_witness_makes_two_servers_enough_and_knows_which_is_out_of_step() {
     servers[second].restart();
     is_whole(&servers);
     assert_eq!(get(&servers, "key"), Value::bulk("2"));
-    assert!(!servers[2].run("INFO keyspace").text().contains("db0"));
+    let mut at_witness = servers[2].conn();
+    at_witness.ok("CLIENT FORWARD OFF");
+    assert!(!at_witness.run("INFO keyspace").text().contains("db0"));
 }
 
 #[test]

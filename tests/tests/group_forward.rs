@@ -218,8 +218,8 @@ fn nobody_sees_an_error_when_the_leader_hands_over_or_stops() {
         }
     });
     assert_eq!(
-        pipeline(&mut watcher, &["MULTI", "SET watched 1", "EXEC"])[2],
-        Value::NullArray
+        pipeline(&mut watcher, &["MULTI", "SET watched 1", "EXEC"])[2].items(),
+        [Value::simple("OK")]
     );
     assert_eq!(waiter.try_reply(Duration::from_millis(1)), Ok(None));
     for (sha, result) in [(evaluated, 1), (loaded, 2)] {
@@ -262,7 +262,9 @@ fn when_the_leader_freezes_all_goes_on_with_the_next() {
     servers[0].signal("STOP");
     send(&mut writer, &["INCR n", "GET key"]);
     until(SOON, "the write is under way", || {
-        servers[1].conn().info("clients", "blocked_clients") == "1"
+        let mut conn = servers[1].conn();
+        conn.ok("CLIENT FORWARD OFF");
+        conn.info("clients", "blocked_clients") == "1"
     });
     assert_eq!(servers[1].run("PING"), Value::simple("PONG"));
     assert_eq!(reader.run("GET key"), Value::bulk("1"));

@@ -134,8 +134,12 @@ fn command_info_matches_redis() {
                         flags.sort();
                         Value::Array(flags)
                     }
-                    // Reprise also takes Valkey's `NO ONE`.
-                    Value::Int(-3) if name == "cluster|replicate" => Value::Int(3),
+                    // Reprise also takes Valkey's `NO ONE`, `REPLACE` and `XX`.
+                    Value::Int(-3)
+                        if ["cluster|replicate", "move", "sismember"].contains(&name.as_str()) =>
+                    {
+                        Value::Int(3)
+                    }
                     fact => fact,
                 })
                 .collect()

@@ -59,6 +59,16 @@ pub(crate) const ALLOWED: &[Allowed] = &[
         },
     },
     Allowed {
+        command: "move",
+        why: "it has REPLACE, as in Valkey 9.2, so a further word is no wrong number of arguments",
+        is: |args, _, oracle| args.len() > 3 && oracle.is_error(),
+    },
+    Allowed {
+        command: "sismember",
+        why: "it has XX, as in Valkey 9.2, so a further word is no wrong number of arguments",
+        is: |args, _, oracle| args.len() > 3 && oracle.is_error(),
+    },
+    Allowed {
         command: "bitcount",
         why: "the end of the range is optional, as in Valkey",
         is: |args, _, oracle| args.len() == 3 && *oracle == Value::error("ERR syntax error"),

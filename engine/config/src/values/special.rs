@@ -401,7 +401,7 @@ mod tests {
             String::from_utf8(events.value(&Rule::NONE)).unwrap()
         };
         assert_eq!(show(b"AKEmn"), "AKEm");
-        assert_eq!(show(b"g$lshzxedtapKE"), "AKE");
+        assert_eq!(show(b"g$lshzxedtabpKE"), "AKE");
         assert_eq!(show(b"nKx"), "xnK");
         assert_eq!(show(b""), "");
     }

@@ -110,7 +110,7 @@ fn hints_are_the_arguments_that_remain() {
         ),
         (
             "zrange z 0 1 withscores limit 5 ",
-            "count [BYSCORE|BYLEX] [REV]",
+            "count [BYSCORE|BYLEX] [REV] [XX]",
         ),
     ] {
         assert_eq!(hint(&mut terminal, line), expected, "{line}");

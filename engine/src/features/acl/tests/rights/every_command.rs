@@ -34,6 +34,7 @@ const ERRORS_OF_STATE: &[&str] = &[
     "No samples available",
     "Unknown node",
     "is in no group",
+    "no such fieldset",
 ];
 
 /// Creates a key of each core type, with its name and a value that `#` is a part of.
@@ -292,8 +293,8 @@ impl Trial {
         let replies = self.nodes.each_mut().map(|node| ask(node, way, call));
         let [first, second] = replies.each_ref().map(|reply| {
             let mut words = Vec::from_iter(reply.split(' '));
-            // The order of a listing is that of a hash table.
-            if ["keys", "scan", "clusterscan"].contains(&command.name) {
+            // The order of a listing is that of a hash table, in which an index also finds its first keys.
+            if ["keys", "scan", "clusterscan", "ft.aggregate"].contains(&command.name) {
                 words.sort_unstable();
             }
             words
