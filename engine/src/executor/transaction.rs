@@ -416,6 +416,7 @@ pub(crate) fn depends_on_data(session: &mut Session) {
 /// Journals the transaction's writes.
 fn close(state: &mut ServerState, session: &mut Session) {
     Authors!(state).close_effects(session, "exec");
+    state.sessions.batches.end_nested();
     session.last_offset = state.keyspace.journal.end();
     // EXEC itself has changed nothing.
     state.keyspace.effects.begin();

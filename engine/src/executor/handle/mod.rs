@@ -215,6 +215,7 @@ impl<Own> Executor<'_, Own> {
     /// Journals and signs the effects of the transaction or script that the session has begun with this command.
     pub(crate) fn close_effects(&mut self, session: &Session, command: &str) {
         Authors!(self.0).close_effects(session, command);
+        self.0.sessions.batches.end_nested();
     }
 
     /// Journals and signs effects that a command has after its end.

@@ -36,7 +36,7 @@ pub(super) fn catch_up(
     let receipts = &state.forwarding.receipts;
     let mut missed = receipts.messages(state.replication.ids(), history, since);
     if let Some(missed) = &mut missed {
-        missed.extend_from_slice(state.sessions.batches.open());
+        missed.extend(state.sessions.batches.unjournalled());
     }
     let Some(messages) = missed.as_deref().and_then(batches::read) else {
         let clients = &mut state.sessions.clients;

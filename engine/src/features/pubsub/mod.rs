@@ -197,7 +197,9 @@ pub(crate) fn deliver_by_prefix(
     let is_held = !is_of_member && commits_messages(cx);
     if is_held {
         let (journal, effects) = (&cx.keyspace.journal, &cx.keyspace.effects);
-        cx.sessions.batches.add(journal, message, effects.is_open());
+        cx.sessions
+            .batches
+            .add(journal, message, effects.is_nested());
     }
     let hears = |clients: &Clients, conn: ConnId| match is_of_member {
         true => !conn.is_remote(),

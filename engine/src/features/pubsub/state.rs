@@ -22,6 +22,7 @@ use crate::replication::to_acknowledge;
 pub(crate) const BATCH_MAX: usize = 1 << 20;
 
 type Head = Option<(Scope, usize, usize)>;
+const HEAD_MAX: usize = 22;
 
 /// A message as it is published.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,17 +50,36 @@ pub(crate) fn read(mut batches: &[u8]) -> Option<Vec<Message<'_>>> {
     Some(messages)
 }
 
+/// Messages that are not journalled yet.
+#[derive(Default)]
+struct Batch {
+    bytes: Vec<u8>,
+    is_full: bool,
+}
+
+impl Batch {
+    /// Adds these bytes, or else the mark that says that there were more.
+    fn add(&mut self, parts: &[&[u8]]) {
+        if self.is_full {
+            return;
+        }
+        self.is_full = (parts.iter()).fold(self.bytes.len(), |n, it| n + it.len()) > BATCH_MAX;
+        match self.is_full {
+            true => postcard::to_extend(&Head::None, &mut self.bytes).expect("plain data"),
+            false => parts.iter().for_each(|it| self.bytes.extend_from_slice(it)),
+        }
+    }
+}
+
 /// The batches of this term that subscribers have not got yet. Offsets are those of the journal.
 #[derive(Default)]
 pub(crate) struct Batches {
-    /// The batch that is not journalled yet, and the offset for which its messages are held.
-    open: Vec<u8>,
+    /// The messages of this turn.
+    open: Batch,
+    /// The messages of the running script or transaction, which are committed with its writes, however many turns it takes.
+    nested: Batch,
+    /// The offset for which the messages of both are held.
     open_from: Option<u64>,
-    is_full: bool,
-    /// If that batch ends with messages of one script or transaction: where they begin, and the journal's end at that time.
-    nested: Option<(usize, u64)>,
-    /// That batch has the messages of a script or transaction that was suspended at the end of a turn.
-    is_waiting: bool,
     /// For each journalled batch: from the offset for which its messages are held, to its end.
     journalled: VecDeque<Range<u64>>,
     released: u64,
@@ -73,54 +93,41 @@ impl Batches {
     /// `is_nested`: the message is published within a script or transaction.
     pub(crate) fn add(&mut self, journal: &Journal, message: Message<'_>, is_nested: bool) {
         self.open_from.get_or_insert(journal.end() + 1);
-        let same = self.nested.filter(|(_, end)| *end == journal.end());
-        self.nested = is_nested.then(|| same.unwrap_or((self.open.len(), journal.end())));
-        // (The first message of a script must not vanish behind a mark that is journalled without it.)
-        self.is_full &= self.nested.is_none_or(|(start, _)| start < self.open.len());
-        if self.is_full {
-            return;
-        }
-        let (channel, text) = (message.channel, message.text);
-        self.is_full = self.open.len() + channel.len() + text.len() > BATCH_MAX;
-        let head: Head = (!self.is_full).then_some((message.scope, channel.len(), text.len()));
-        postcard::to_extend(&head, &mut self.open).expect("plain data");
-        if !self.is_full {
-            self.open.extend_from_slice(channel);
-            self.open.extend_from_slice(text);
+        let (channel, text, mut room) = (message.channel, message.text, [0; HEAD_MAX]);
+        let head: Head = Some((message.scope, channel.len(), text.len()));
+        let head = postcard::to_slice(&head, &mut room).expect("it has room");
+        match is_nested {
+            true => self.nested.add(&[head, channel, text]),
+            false => self.open.add(&[head, channel, text]),
         }
     }
 
-    /// The batch that is not journalled yet.
-    pub(crate) fn open(&self) -> &[u8] {
-        &self.open
+    /// A script or transaction has ended.
+    #[inline]
+    pub(crate) fn end_nested(&mut self) {
+        if !self.nested.bytes.is_empty() {
+            self.open.add(&[&core::mem::take(&mut self.nested).bytes]);
+        }
     }
 
-    /// Takes the messages that are to be journalled with this turn's receipts; [`Batches::on_journalled`] has to follow. Those of a
-    /// script or transaction that `is_suspended` stay, to be committed with its writes. `has_writes`: the turn has some.
-    pub(crate) fn take(
-        &mut self,
-        journal: &Journal,
-        is_suspended: bool,
-        has_writes: bool,
-    ) -> Vec<u8> {
-        let nested = (self.nested.take()).filter(|(_, end)| is_suspended && *end == journal.end());
-        self.is_waiting &= is_suspended;
-        if self.is_waiting {
-            // Other clients may have gone on meanwhile, whose messages are behind those that wait.
-            let mut unknown = Vec::new();
-            if has_writes {
-                postcard::to_extend(&Head::None, &mut unknown).expect("plain data");
-            }
-            return unknown;
-        }
-        let rest = nested.map_or_else(Vec::new, |(start, _)| self.open.split_off(start));
-        (self.is_waiting, self.is_full) = (!rest.is_empty(), false);
-        core::mem::replace(&mut self.open, rest)
+    /// Whether all messages are journalled.
+    pub(crate) fn are_journalled(&self) -> bool {
+        self.open_from.is_none()
+    }
+
+    /// The messages that are not.
+    pub(crate) fn unjournalled(&self) -> Vec<u8> {
+        [&self.open.bytes[..], &self.nested.bytes].concat()
+    }
+
+    /// Takes the messages that are to be journalled with this turn's receipts; [`Batches::on_journalled`] has to follow.
+    pub(crate) fn take(&mut self) -> Vec<u8> {
+        core::mem::take(&mut self.open).bytes
     }
 
     /// What was taken is in the journal, which ends at this offset.
     pub(crate) fn on_journalled(&mut self, end: u64) {
-        let from = self.open_from.take_if(|_| !self.is_waiting);
+        let from = self.open_from.take_if(|_| self.nested.bytes.is_empty());
         self.journalled.extend(from.map(|from| from..end));
     }
 
@@ -166,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_messages_before_a_suspended_script_are_journalled_with_their_writes() {
+    fn the_messages_of_others_do_not_wait_for_a_suspended_script() {
         let (mut journal, mut batches) = (Journal::new(0), Batches::default());
         let [earlier, nested] = [b"1", b"2"].map(|text| Message {
             scope: Scope::Channel,
@@ -174,20 +181,16 @@ mod tests {
             text,
         });
         batches.add(&journal, earlier, false);
-        journal.append_command(&["PUBLISH", "news", "1"].map(str::as_bytes));
         batches.add(&journal, nested, true);
-        assert_eq!(
-            read(&batches.take(&journal, true, true)),
-            Some([earlier].into())
-        );
-        batches.on_journalled(journal.end());
-        assert_eq!(batches.release(&journal, journal.end()), 0);
-        assert!(batches.take(&journal, true, false).is_empty());
-        assert_eq!(read(&batches.take(&journal, true, true)), None);
-        assert_eq!(
-            read(&batches.take(&journal, false, true)),
-            Some([nested].into())
-        );
+        for _turn in 0..2 {
+            journal.append_command(&["PUBLISH", "news", "1"].map(str::as_bytes));
+            assert_eq!(read(&batches.take()), Some([earlier].into()));
+            batches.on_journalled(journal.end());
+            assert_eq!(batches.release(&journal, journal.end()), 0);
+            batches.add(&journal, earlier, false);
+        }
+        batches.end_nested();
+        assert_eq!(read(&batches.take()), Some([earlier, nested].into()));
         batches.on_journalled(journal.end());
         assert_eq!(batches.release(&journal, journal.end()), journal.end());
     }

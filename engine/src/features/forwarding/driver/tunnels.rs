@@ -213,7 +213,7 @@ impl Engine {
     /// Whether messages were published after the turn's writes were marked.
     pub(crate) fn has_messages_to_journal(&self) -> bool {
         let state = &self.state;
-        !state.sessions.batches.open().is_empty()
+        !state.sessions.batches.are_journalled()
             && state.replication.group().leads()
             && !state.suspended.owns_data()
     }

@@ -131,7 +131,7 @@ pub(crate) fn journal_receipts(
         runs
     });
     remotes.active = active;
-    let messages = batches.take(journal, suspended.owns_data(), has_writes);
+    let messages = batches.take();
     if !messages.is_empty() {
         receipts::write(&mut record, receipts::OF_MESSAGES, Some(&messages));
     }

@@ -127,7 +127,7 @@ pub(crate) fn dismiss(
         return;
     };
     inlet.ending_us = Some(now.mono_us);
-    let is_between_batches = sessions.batches.open().is_empty();
+    let is_between_batches = sessions.batches.are_journalled();
     inlet.hears_until = Some(u64::from(is_between_batches) * journal.end());
     for conn in Vec::from_iter(inlet.by_handle.values().copied()) {
         let (Some((remote, inlet)), Some(mut session)) =
