@@ -305,11 +305,13 @@ impl Server {
         }
     }
 
-    /// How long to wait for events. While all replies wait for a sync, waits a little for more requests first: their
-    /// replies would leave no earlier. Also waits for more pipelines, if that pays, and yields during long work.
+    /// How long to wait for events. While all replies wait for a sync and requests keep coming, waits a little for more first:
+    /// their replies would leave no earlier. Also waits for more pipelines, if that pays, and yields during long work.
     fn wait_or_gather(&mut self, now_us: u64) -> Option<Duration> {
         let timeout = self.time_until_next_timer(now_us);
-        if timeout != Some(Duration::ZERO) && self.engine.waits_for_disk() {
+        let has_requests =
+            self.threads.in_use() || self.arena.reads().any(|(id, _)| !id.is_outgoing());
+        if timeout != Some(Duration::ZERO) && has_requests && self.engine.waits_for_disk() {
             if self.disk.await_sync(timeout.unwrap_or(GATHER).min(GATHER)) {
                 self.send_synced_replies();
             }
