@@ -654,6 +654,7 @@ fn long_scripts_and_transactions_do_not_cost_the_leader_its_office() {
     caller.send(&["EVAL", "while true do end", "0"]);
     has_blocked(&servers[0], 1);
     fails(other.run("GET k"), "BUSY");
+    fails(other.run("PING"), "BUSY");
     other.ok("SCRIPT KILL");
     assert!(caller.reply().text().contains("killed"));
 }

@@ -17,6 +17,7 @@ use crate::executor::state::view::view;
 use crate::executor::table::{Command, Index, Properties, flag};
 use crate::face::Address;
 use crate::features::forwarding::state::Forwarding;
+use crate::features::forwarding::state::frames::Refusal;
 use crate::features::group::state::GroupState;
 use crate::features::scripting::state::Scripts;
 use crate::features::settings::gate as settings;
@@ -205,7 +206,9 @@ pub(crate) fn check(
     let flags = effective_flags(cx.scripts, command, args);
     let changes_settings =
         || settings::needs_leader(cx.index, cx.replication, session, (command, args));
-    let asks_first = forwards(session) && cx.forwarding.relays.leader_may_refuse();
+    let refusal_of_leader =
+        (cx.forwarding.relays.leader_may_refuse()).filter(|_| forwards(session));
+    let asks_first = refusal_of_leader.is_some();
     let debugs = |command: &Command, args: &[&[u8]]| {
         debugs_leader(cx.config, command, args) && may_debug(cx.config, session)
     };
@@ -234,6 +237,9 @@ pub(crate) fn check(
         _ if command.name == "info" => (need_of_info(cx.config, session, &args[1..]), flags),
         _ if debugs(command, args) => (Need::Data, flags),
         _ if keeps_order_with_messages(session, command) => (Need::Clients, flags),
+        _ if command.is(flag::NO_STATE) && refusal_of_leader == Some(Refusal::Busy) => {
+            (Need::Clients, flags)
+        }
         _ => (need(command, flags), flags),
     };
     let reaches_leader = forwards(session) && cx.forwarding.relays.reaches_leader();

@@ -11,7 +11,7 @@ use crate::executor::transaction;
 use crate::face::{ConnId, Now};
 use crate::features::forwarding::leader::tunnel::{self, silence_max_us};
 use crate::features::forwarding::remote::{self, output, profile};
-use crate::features::forwarding::state::frames::{self, Down, Up};
+use crate::features::forwarding::state::frames::{self, Down, Refusal, Up};
 use crate::features::forwarding::state::remotes::UNSENT_MAX;
 use crate::features::forwarding::subscribers;
 use crate::features::memory::evict::MemoryUse;
@@ -274,8 +274,9 @@ impl Engine {
         }
         let served_us = remotes.served_us;
         let state = &mut self.state;
-        let may_refuse = state.suspended.busy().is_some()
-            || state.is(Conditions::MAXMEMORY) && MemoryUse!(state).is_full();
+        let is_full = state.is(Conditions::MAXMEMORY) && MemoryUse!(state).is_full();
+        let is_busy = state.suspended.busy().is_some();
+        let may_refuse = (is_busy.then_some(Refusal::Busy)).or(is_full.then_some(Refusal::Full));
         // (Before the replies: a client may know by one of them that the leader is full.)
         for inlet in state.forwarding.remotes.tunnels.values_mut() {
             if core::mem::replace(&mut inlet.may_refuse, may_refuse) != may_refuse {

@@ -65,7 +65,7 @@ fn open(state: &mut ServerState, now: Now) {
         welcomed_at: 0,
         is_ready: false,
         progress: 0,
-        may_refuse: false,
+        may_refuse: None,
         is_ending: false,
         heard_us: now.mono_us,
         sent_us: now.mono_us,

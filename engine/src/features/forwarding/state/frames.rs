@@ -61,6 +61,15 @@ pub(crate) enum Up {
     Heartbeat,
 }
 
+/// What makes a leader refuse commands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Refusal {
+    /// A script has run for too long.
+    Busy,
+    /// It is out of memory.
+    Full,
+}
+
 /// A frame from the leader to the member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Down {
@@ -86,8 +95,8 @@ pub(crate) enum Down {
     Receipts {
         known_from: u64,
     },
-    /// Whether the leader may refuse to queue commands from now on, since it is busy or out of memory.
-    MayRefuse(bool),
+    /// Why the leader may refuse commands from now on that a member would queue or answer itself.
+    MayRefuse(Option<Refusal>),
     /// The last frame, after which the member closes the tunnel. Unless a reply is lost, no request without one was executed.
     Bye {
         has_lost_reply: bool,

@@ -88,7 +88,7 @@ pub(crate) struct Tunnel {
     /// How often the leader has said up to where it has sent all messages.
     pub progress: u64,
     /// See [`Down::MayRefuse`](frames::Down::MayRefuse).
-    pub may_refuse: bool,
+    pub may_refuse: Option<frames::Refusal>,
     /// The leader was asked to end the tunnel.
     pub is_ending: bool,
     pub heard_us: u64,
@@ -262,9 +262,9 @@ impl Relays {
             && (self.tunnel.is_some() || self.route != Route::Nowhere)
     }
 
-    /// Whether the leader has to be asked before a command is queued. Otherwise it hears of a transaction only with its EXEC.
-    pub(crate) fn leader_may_refuse(&self) -> bool {
-        (self.tunnel.as_ref()).is_some_and(|tunnel| tunnel.may_refuse && tunnel.is_open())
+    /// Why the leader has to be asked before a command is queued. Otherwise it hears of a transaction only with its EXEC.
+    pub(crate) fn leader_may_refuse(&self) -> Option<frames::Refusal> {
+        self.tunnel.as_ref().filter(|it| it.is_open())?.may_refuse
     }
 
     /// Whether a client waits for replies that do not depend on other clients. Otherwise it ends as soon as it has left: sent again,

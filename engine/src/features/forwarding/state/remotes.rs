@@ -54,7 +54,7 @@ pub(crate) struct Inlet {
     /// While the tunnel ends: the offset up to which its sessions get all messages; 0 if there is none such.
     pub hears_until: Option<u64>,
     /// What the member was last told of [refusals](super::frames::Down::MayRefuse).
-    pub may_refuse: bool,
+    pub may_refuse: Option<super::frames::Refusal>,
     /// The member was told that it may send requests.
     pub is_welcome: bool,
     /// The member's question, and the offset that has to be committed before it is answered.
