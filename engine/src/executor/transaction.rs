@@ -23,6 +23,7 @@ use crate::features::cluster::slot_ledger;
 use crate::features::long_commands::state::{Begun, KeptRequest};
 use crate::features::long_commands::{LongWork, inner};
 use crate::features::memory::{evict, reply_limit, unread_replies};
+use crate::features::monitoring::monitor;
 use crate::features::recording::authors::Authors;
 
 /// `MULTI`. <https://redis.io/commands/multi/>
@@ -41,6 +42,7 @@ pub(crate) fn discard(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     if !s.session.is(alert::MULTI) {
         return Err(CommandError::fixed("ERR DISCARD without MULTI"));
     }
+    monitor::show_late_multi(s.state, s.session, s.now);
     execute::discard(&mut Watching!(s.state), s.session);
     s.session.out.ok();
     Ok(())
@@ -222,7 +224,7 @@ pub(crate) fn begin(
     if aborted || must_abort(state, session, now) {
         return false;
     }
-    let multi = take_queued(state, session);
+    let multi = take_queued(state, session, now);
     let mut commands = (multi.queue.iter()).map(|q| state.index.all()[usize::from(q.number)]);
     let is_plain = inner::is_plain(session) && commands.all(leaves_connection_alone);
     if !is_plain {
@@ -255,7 +257,8 @@ pub(crate) fn begin(
 
 /// Takes the commands of a transaction that is about to end, and notes what kinds there are. The outcome of WATCH shows
 /// data, too.
-fn take_queued(state: &mut ServerState, session: &mut Session) -> Box<Multi> {
+fn take_queued(state: &mut ServerState, session: &mut Session, now: Now) -> Box<Multi> {
+    monitor::show_late_multi(state, session, now);
     let multi = session.multi.take().unwrap_or_default();
     let watched = match session.watched.is_empty() {
         true => 0,
@@ -290,7 +293,7 @@ pub(crate) fn exec(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     if !s.session.is(alert::MULTI) {
         return Err(CommandError::fixed("ERR EXEC without MULTI"));
     }
-    let multi = take_queued(s.state, s.session);
+    let multi = take_queued(s.state, s.session, s.now);
     let changed = must_abort(s.state, s.session, s.now);
     // Unwatch first: the transaction's own changes do not matter.
     execute::unwatch(&mut Watching!(s.state), s.session);

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use crate::client::{Session, alert, limits};
 use crate::data::error::{CommandError, Outcome};
-use crate::executor::server_state::Server;
+use crate::executor::server_state::{Server, ServerState};
 use crate::executor::state::sessions::Sessions;
 use crate::executor::table::{Command, Properties, flag};
 use crate::face::{ConnId, Now};
@@ -51,6 +51,14 @@ pub(crate) fn show(
         now,
         &crate::executor::redact::redacted(command, words),
     );
+}
+
+/// Shows the MULTI of a follower's transaction that does not reach the leader.
+#[inline]
+pub(crate) fn show_late_multi(state: &mut ServerState, session: &mut Session, now: Now) {
+    if session.hears_from_leader && !state.sessions.monitors.is_empty() {
+        show_words(&mut Closing!(state), session, now, &[b"multi"]);
+    }
 }
 
 /// Sends a command that runs a script to all monitors: before the script's own commands, and even if the script is

@@ -289,6 +289,13 @@ fn a_monitor_sees_the_clients_of_all_members_under_each_leader() {
     let mut group = Group::new();
     let [monitor, client] = group.clients();
     assert_eq!(group.run(monitor, "MONITOR"), "+OK");
+    let neighbour = group.connect(monitor.0);
+    group.run(neighbour, "GET k");
+    for end in ["GET k|EXEC", "PING|EXEC", "nonsense|EXEC", "DISCARD"] {
+        group.run(neighbour, &format!("MULTI|{end}"));
+        let shown = group.heard(monitor).to_lowercase();
+        assert_eq!(shown.matches("multi").count(), 1, "{shown}");
+    }
     let line = format!(r#"[0 127.0.0.1:{}] \"GET\" \"k\""#, 50_000 + client.1);
     for _ in 0..3 {
         group.run(client, "GET k");
