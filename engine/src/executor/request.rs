@@ -9,7 +9,7 @@ use super::table::{Command, Index, Properties, flag};
 use crate::client::Session;
 use crate::data::error::CommandError;
 use crate::features::scripting::state::Scripts;
-use crate::resp::{Arg, shown};
+use crate::resp::{Arg, Partial, shown};
 use crate::script;
 
 /// A decoded request.
@@ -220,4 +220,17 @@ pub(crate) fn queued_requests<'a>(
         let args = queued.args.iter().map(|arg| arg.of(&queued.request));
         (index.all()[usize::from(queued.number)], args.collect())
     })
+}
+
+/// Puts requests in front of those that a session has buffered.
+pub(crate) fn put_in_front(session: &mut Session, mut requests: Vec<u8>) {
+    requests.extend_from_slice(&session.query);
+    session.query = requests;
+    forget_partial(session);
+}
+
+/// The session's buffer begins with another request than before.
+pub(crate) fn forget_partial(session: &mut Session) {
+    (session.partial, session.awaited_bytes) = (Partial::default(), 0);
+    session.partial_args.clear();
 }

@@ -141,6 +141,8 @@ pub(crate) struct PendingWork {
     pub requests: VecDeque<DeferredRequest>,
     /// Configuration changes that the runtime has not confirmed yet, in order.
     pub config_changes: VecDeque<PendingConfigChange>,
+    /// For a client that has set directives of this member and of its group at once: the request for the latter.
+    pub config_of_group: Vec<(ConnId, Vec<u8>)>,
     /// Confirmed changes that have turned the append-only file on, and whose replies wait for its first base.
     pub awaiting_first_base: VecDeque<PendingConfigChange>,
 }

@@ -20,7 +20,7 @@ pub(crate) fn needs_leader(
 ) -> bool {
     let is_about_settings = match command.is(flag::EXEC) {
         true => queued_requests(index, session).any(|(queued, args)| concerns(queued, &args)),
-        false => concerns(command, args),
+        false => concerns(command, args) && !(command.name == "config|set" && is_mixed(args)),
     };
     is_about_settings && !is_for_one_process(session) && members_share(replication)
 }
@@ -99,7 +99,13 @@ pub(crate) fn concerns(command: &Command, args: &[&[u8]]) -> bool {
     }
 }
 
-fn is_shared(name: &[u8]) -> bool {
+/// Whether a `CONFIG SET` names directives of the group and of one member.
+pub(crate) fn is_mixed(args: &[&[u8]]) -> bool {
+    let names = || args.iter().skip(2).step_by(2);
+    names().any(|name| is_shared(name)) && !names().all(|name| is_shared(name))
+}
+
+pub(crate) fn is_shared(name: &[u8]) -> bool {
     Directive::find(name).is_some_and(Directive::is_shared)
 }
 

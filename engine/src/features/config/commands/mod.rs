@@ -15,6 +15,7 @@ use crate::client::{Pending, Session, alert};
 use crate::config::{Access, Config, ConfigError, Directive, ReplicaOf};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
+use crate::executor::request::put_in_front;
 use crate::executor::server_state::{Conditions, Server, ServerState};
 use crate::executor::state::requests::{DeferredRequest, PendingConfigChange};
 use crate::executor::state::sessions::Answer;
@@ -23,8 +24,10 @@ use crate::features::acl::permission::AllSessions;
 use crate::features::memory::evict;
 use crate::features::memory::evict::{Eviction, MemoryUse};
 use crate::features::settings::commands::{self as settings, Change};
+use crate::features::settings::gate::is_shared;
 use crate::features::settings::state::Reply;
 use crate::replication::Replication;
+use crate::resp::write_command;
 use reload::Plan;
 
 /// `CONFIG GET pattern [pattern …]`. <https://redis.io/commands/config-get/>
@@ -58,17 +61,21 @@ pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         };
         pairs.push((name, value));
     }
+    let access = Access {
+        protected: (s.state.config).protected_configs_allowed(is_local(&s.session.peer)),
+        loading: s.state.is(Conditions::LOADING),
+    };
+    let mut of_group = None;
+    if settings::goes_in_two_parts(s, args) {
+        let checked = s.state.config.clone().set_many(&pairs, access);
+        checked.map_err(|error| CommandError::text(error.reply()))?;
+        of_group = Some(take_shared(&mut pairs));
+    }
     let for_group = Change::of_directives(s, &pairs)?;
     let state = &mut *s.state;
     let outside =
         (pairs.iter()).any(|(name, _)| Directive::find(name).is_some_and(|d| d.is_outside()));
     let before = outside.then(|| Box::new(state.config.clone()));
-    let access = Access {
-        protected: state
-            .config
-            .protected_configs_allowed(is_local(&s.session.peer)),
-        loading: state.is(Conditions::LOADING),
-    };
     let mut changed = state
         .config
         .set_many(&pairs, access)
@@ -89,7 +96,13 @@ pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     {
         changed.push("appendonly");
     }
-    let waits = before.is_some() && !changed.is_empty();
+    let waits = before.is_some() && !changed.is_empty() || of_group.is_some();
+    if let Some(request) = of_group {
+        (state.pending.config_of_group).push((s.session.conn, request));
+        if changed.is_empty() {
+            await_runtime(state, Some(s.session.conn));
+        }
+    }
     // The old passwords could not be restored after a refusal, so with `before` the new one waits for the runtime.
     if before.is_none() && changed.contains(&"requirepass") {
         set_password(state, Some(&mut *s.session));
@@ -109,6 +122,28 @@ pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         s.session.begin_pending(Pending::ConfigSet);
     }
     Ok(())
+}
+
+/// Takes the directives that a group shares out of these, and returns the request that sets them.
+fn take_shared<'a>(pairs: &mut Vec<(&'a [u8], &'a [u8])>) -> Vec<u8> {
+    let shared = pairs.extract_if(.., |(name, _)| is_shared(name));
+    let words = [&b"CONFIG"[..], b"SET"].into_iter();
+    let words = Vec::from_iter(words.chain(shared.flat_map(<[_; 2]>::from)));
+    let mut request = Vec::new();
+    write_command(&mut request, &words);
+    request
+}
+
+/// Has the runtime confirm that nothing has changed.
+fn await_runtime(state: &mut ServerState, conn: Option<ConnId>) {
+    let names = Vec::new();
+    (state.pending.outbox).push_back(Effect::Reconfigured { names });
+    state.pending.config_changes.push_back(PendingConfigChange {
+        conn,
+        names: Vec::new(),
+        before: None,
+        answered: None,
+    });
 }
 
 /// Makes `requirepass` the only password of the user `default`.
@@ -160,7 +195,18 @@ fn answer_change(
     match (conn, answered) {
         (Some(conn), Some(at)) => replace_reply(state, conn, at, error),
         (Some(conn), None) => {
-            _ = state.complete(conn, Pending::ConfigSet, Answer::ok_unless(error))
+            let waiting = &mut state.pending.config_of_group;
+            let rest = waiting.extract_if(.., |(of, _)| *of == conn).next();
+            let Some((_, request)) = rest.filter(|_| error.is_none()) else {
+                state.complete(conn, Pending::ConfigSet, Answer::ok_unless(error));
+                return;
+            };
+            // The client gets the reply to that request.
+            if state.complete(conn, Pending::ConfigSet, Answer::With(&|_| {}))
+                && let Some(session) = state.sessions.clients.get_mut(conn)
+            {
+                put_in_front(session, request);
+            }
         }
         (None, _) => {}
     }
@@ -259,17 +305,7 @@ pub(crate) fn reload(
         apply_changes(state, None, Vec::from(["tls-cert-file"]), Some(before));
     } else if groups.is_empty() {
         // The runtime expects an answer even if nothing changes.
-        let names = Vec::new();
-        state
-            .pending
-            .outbox
-            .push_back(Effect::Reconfigured { names });
-        state.pending.config_changes.push_back(PendingConfigChange {
-            conn: None,
-            names: Vec::new(),
-            before: None,
-            answered: None,
-        });
+        await_runtime(state, None);
     }
     for names in groups.into_values() {
         let before = Box::new(state.config.clone());

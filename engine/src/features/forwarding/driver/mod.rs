@@ -88,7 +88,7 @@ impl Engine {
                 _ => continue,
             };
             session.keep_deadline(until_us);
-            forwarding::leader::put_in_front(session, request);
+            crate::executor::request::put_in_front(session, request);
             self.state.sessions.unblock(conn);
         }
     }

@@ -30,6 +30,7 @@ use super::subscribers;
 use crate::client::{Pending, Session, alert};
 use crate::config::Config;
 use crate::executor::delivery::Delivery;
+use crate::executor::request::put_in_front;
 use crate::executor::server_state::{Conditions, ServerState};
 use crate::face::{ConnId, Now};
 use crate::features::group::gate as leader_gate;
@@ -269,11 +270,4 @@ fn take_back(session: &mut Session, relay: &mut Relay) {
     let requests = relay.entries.iter().map(|e| &e.request.bytes()[..]);
     put_in_front(session, requests.collect::<Vec<_>>().concat());
     relay.entries.clear();
-}
-
-/// Puts requests in front of those that a session has buffered.
-pub(super) fn put_in_front(session: &mut Session, mut requests: Vec<u8>) {
-    requests.extend_from_slice(&session.query);
-    session.query = requests;
-    pipeline::forget_partial(session);
 }

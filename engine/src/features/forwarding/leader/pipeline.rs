@@ -13,7 +13,7 @@ use crate::cluster::Cluster;
 use crate::config::Config;
 use crate::data::keyspace::Keyspace;
 use crate::executor::gates::Verdict;
-use crate::executor::request::resolve;
+use crate::executor::request::{forget_partial, resolve};
 use crate::executor::server_state::{Conditions, Pauses};
 use crate::executor::state::suspended::Suspended;
 use crate::executor::state::view::view;
@@ -180,10 +180,4 @@ fn next_command(cx: &Batching<'_>, session: &Session, bytes: &[u8]) -> Option<(u
         && !goes_alone(command)
         && leader_gate::check(&Membership!(cx), session, command, &args) == Some(Verdict::Forward);
     follows.then(|| (len, command_entry(cx.index, session, number, &args)))
-}
-
-/// The session's buffer begins with another request than before.
-pub(super) fn forget_partial(session: &mut Session) {
-    (session.partial, session.awaited_bytes) = (Partial::default(), 0);
-    session.partial_args.clear();
 }

@@ -39,6 +39,13 @@ fn is_for_cluster(state: &ServerState, session: &Session) -> bool {
     gate::is_for_cluster(state.cluster.as_deref(), &state.group.settings, session)
 }
 
+/// Whether this member takes its own directives out of a `CONFIG SET`, and then sets the others for the group.
+pub(crate) fn goes_in_two_parts(s: &Server<'_>, args: &[&[u8]]) -> bool {
+    gate::is_mixed(args)
+        && !s.session.is(alert::MULTI | alert::FORWARDED)
+        && is_for_group(s.state, s.session)
+}
+
 /// Whether this server may journal a change between commands.
 pub(crate) fn may_journal(state: &ServerState) -> bool {
     let group = state.replication.group();

@@ -152,7 +152,17 @@ fn one_member_is_changed_only_explicitly_and_the_difference_is_reported() {
     group.advance(3000);
     group.all_say("GROUP STATUS", "problem $-1");
 
-    let mixed = group.run(1, "CONFIG SET maxmemory 1gb loglevel debug");
+    let refused = group.run(1, "CONFIG SET maxmemory x maxclients 77");
+    assert!(refused.contains("a memory value"), "{refused}");
+    assert!(!group.run(1, "CONFIG GET maxclients").ends_with(" 77"));
+    for (member, limit) in [(1, "1000000000"), (1, "2000000000"), (0, "3000000000")] {
+        assert!(!group.run(0, "CONFIG GET maxclients").ends_with(" 77"));
+        let mixed = format!("CONFIG SET maxmemory {limit} maxclients 77");
+        assert_eq!(group.run(member, &mixed), "+OK");
+        assert!(group.run(member, "CONFIG GET maxclients").ends_with(" 77"));
+        group.all_say("CONFIG GET maxmemory", limit);
+    }
+    let mixed = group.run(1, "MULTI; CONFIG SET maxmemory 1gb loglevel debug; EXEC");
     assert!(mixed.contains("send two commands"), "{mixed}");
     assert_eq!(group.run(1, "CONFIG SET hz 11"), "+OK");
     assert!(group.run(0, "CONFIG GET hz").ends_with("10"));
