@@ -13,14 +13,14 @@ const LAYERS: &[&[&str]] = &[
     &["registry", "state"],
     &["executor"],
     &["handle"],
-    &["forwarding", "key_import", "memcached", "migrate"],
+    &["forwarding", "memcached", "migrate"],
     &["scripting", "slot_moves"],
     &["commands"],
     &["engine"],
 ];
 
 /// The features that have the executor's handle instead of the whole state.
-const WITH_HANDLE: &[&str] = &["key_import", "memcached", "migrate", "scripting"];
+const WITH_HANDLE: &[&str] = &["memcached", "migrate", "scripting"];
 
 /// What is there for tests and the simulator alone.
 const HARNESS: &[&str] = &["fuzz", "probe", "testing"];

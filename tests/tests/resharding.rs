@@ -188,7 +188,16 @@ fn values_arrive_as_they_are() {
     };
     cluster.settle(2);
     let (source, target) = (&cluster.nodes[0], &cluster.nodes[1]);
-    source.ok(&format!("CLUSTER IMPORT-FROM 127.0.0.1 {}", twin.port()));
+    let mut copy = [b"MIGRATE" as &[u8], b"127.0.0.1"].map(Vec::from).to_vec();
+    copy.push(source.port().to_string().into());
+    copy.extend(["", "0", "5000", "COPY", "KEYS"].map(Vec::from));
+    copy.extend(
+        twin.run("KEYS *")
+            .items()
+            .iter()
+            .map(|key| key.bytes().to_vec()),
+    );
+    assert!(twin.conn().cmd(&copy).is_ok());
     let script = "for i = 1, 30000 do redis.call('rpush', 'list', i) redis.call('hset', 'hash', i, i) \
                   redis.call('zadd', 'zset', i / 3, i) redis.call('sadd', 'set', 'x' .. i) \
                   redis.call('xadd', 'events', i .. '-1', 'f', i) end \
@@ -548,32 +557,21 @@ fn each_node_keeps_its_keys_of_a_single_server() {
     single.ok("DEBUG POPULATE 3000");
     single.ok("PEXPIRE key:1 600000");
     single.ok("SAVE");
-    single.ok("CONFIG SET requirepass secret");
-    let import = format!("CLUSTER IMPORT-FROM 127.0.0.1 {}", single.port());
-    assert!(cluster.nodes[0].run(&import).text().contains("NOAUTH"));
-    let counts = cluster
-        .nodes
-        .iter()
-        .map(|node| node.ok(&format!("{import} AUTH secret")));
-    let counts: Vec<Value> = counts.collect();
-    assert_eq!(counts.iter().filter_map(Value::int).sum::<i64>(), 3000);
-    assert!(
-        cluster
-            .client()
-            .cmd(&["PTTL", "key:1"])
-            .int()
-            .is_some_and(|ms| ms > 500_000)
-    );
-    for (node, count) in cluster.nodes.iter_mut().zip(&counts) {
+    let mut total = 0;
+    for node in &mut cluster.nodes {
         node.kill();
         fs::copy(single.path("dump.rdb"), node.path("dump.rdb")).expect("its snapshot");
         node.restart();
-        assert_eq!(node.run("DBSIZE"), *count);
+        let count = node.run("DBSIZE");
+        total += count.int().expect("a number");
         until(SOON, "the other keys are deleted", || {
             stored_keys(node) == format!("keys={}", count.text())
         });
     }
+    assert_eq!(total, 3000);
     cluster.settle(3);
+    let left = cluster.client().cmd(&["PTTL", "key:1"]);
+    assert!(left.int().is_some_and(|ms| ms > 500_000));
     assert!(!cluster.cli("check HERE").contains("WARNING"));
 }
 

@@ -12,7 +12,6 @@ pub(crate) mod turn;
 mod upkeep;
 
 use alloc::string::String;
-use alloc::vec::Vec;
 
 use crate::client::alert;
 use crate::config::Config;
@@ -147,7 +146,6 @@ impl Engine {
             cluster: clustering::new(&config, seed, now),
             moves: Moves::new(seed),
             forwarding: Forwarding::new(seed),
-            key_imports: Vec::new(),
             group: Default::default(),
             memcached: Default::default(),
             undo: Default::default(),

@@ -81,7 +81,7 @@ impl Divergence<'_> {
             let origin = match self.conditions.intersects(Conditions::LOADING) {
                 true => Origin::File,
                 false if self.conditions.intersects(Conditions::REPLICA) => Origin::Primary,
-                // An import of keys, which reports its own failure.
+                // A session of this server's own, whose owner reads the reply.
                 false => return,
             };
             self.log_error(origin.roles(), command, error);

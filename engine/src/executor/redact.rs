@@ -31,10 +31,9 @@ pub(crate) fn redacted<'a>(command: &Command, words: &[&'a [u8]]) -> Vec<&'a [u8
         "group|prove" | "cluster|users" => shown[2..].fill(b"(redacted)"),
         "replconf" if record::text_of(words).is_some() => shown[4..].fill(b"(redacted)"),
         "hello" => secrets_after(&mut shown, 2, "auth", 2),
-        "migrate" | "cluster|import-from" => {
-            let from = if command.name == "migrate" { 6 } else { 4 };
-            secrets_after(&mut shown, from, "auth", 1);
-            secrets_after(&mut shown, from, "auth2", 2);
+        "migrate" => {
+            secrets_after(&mut shown, 6, "auth", 1);
+            secrets_after(&mut shown, 6, "auth2", 2);
         }
         _ => {}
     }

@@ -5,7 +5,6 @@ pub(crate) use super::state::suspended::Suspended;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
-use alloc::vec::Vec;
 
 use super::state::key_locks::KeyLocks;
 use super::state::requests::{DeferredRequest, Pause, PendingConfigChange};
@@ -22,7 +21,6 @@ use crate::executor::state::sessions::Answer;
 use crate::face::{ConnId, Effect, LogLevel, MemoryReport, Now, ThreadsReport};
 use crate::features::forwarding::state::Forwarding;
 use crate::features::group::state::GroupState;
-use crate::features::key_import::state::KeyImport;
 use crate::features::long_commands::state::LongCommands;
 use crate::features::memory::state::eviction::Pool;
 pub(crate) use crate::features::monitoring::state::logs::Logs;
@@ -85,9 +83,7 @@ pub(crate) struct ServerState {
     pub moves: Moves,
     /// Commands that were forwarded to other nodes.
     pub forwarding: Forwarding,
-    /// Keys that are being copied from servers outside of the cluster.
-    pub(crate) key_imports: Vec<KeyImport>,
-    /// The connections to other servers that slot moves, forwarding and key imports use.
+    /// The connections to other servers that slot moves and forwarding use.
     pub calls: Calls,
     /// What a member of a group keeps besides the protocol's state, which is in `replication`.
     pub(crate) group: GroupState,

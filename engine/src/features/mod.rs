@@ -15,7 +15,6 @@ pub(crate) mod cluster;
 pub(crate) mod config;
 pub(crate) mod forwarding;
 pub(crate) mod group;
-pub(crate) mod key_import;
 pub(crate) mod long_commands;
 pub(crate) mod memcached;
 pub(crate) mod memory;

@@ -58,7 +58,7 @@ const DATA_PROMISES: &[Invariant] = &[
 /// Parts of the patterns and directives that delete data, give up a promise about it, or that the checkers cannot follow.
 #[rustfmt::skip]
 const COSTLY: &[&str] = &[
-    "FLUSHALL", "FLUSHSLOT", "IMPORT-FROM", "MIGRATE ", "SHUTDOWN", "SWAPDB", "import-mode", "maxmemory",
+    "FLUSHALL", "FLUSHSLOT", "MIGRATE ", "SHUTDOWN", "SWAPDB", "import-mode", "maxmemory",
     "append", "cluster-forward", "min-replicas", "save", "shutdown", "-failover-timeout", "-pause-timeout",
     "ADDSLOTS", "CLUSTER FORGET", "CLUSTER REPLICATE", "CLUSTER RESET", "NO ONE", "$offset FAILOVER", "SETSLOT", "TRANSFER",
     "SET-CONFIG-EPOCH",

@@ -40,7 +40,7 @@ pub enum Blocked {
 pub enum Pending {
     /// ACL LOAD waits until the ACL file is read, ACL SAVE until it is in place.
     AclFile,
-    /// A move of slots, an import of keys, a new epoch or a takeover needs other nodes.
+    /// A move of slots, a new epoch or a takeover needs other nodes.
     Cluster,
     /// CONFIG REWRITE waits until the new configuration file is in place.
     ConfigRewrite,

@@ -115,9 +115,6 @@ static CLUSTER: &[Command] = &commands! {
         "subcommand argument [argument ...]";
     "cluster|drain" -2 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT ALL_DBS] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::drain)
         => "0.1.0" "cluster" "O(1)" "Has this primary give all its slots to the others." "[CANCEL]";
-    "cluster|import-from" -4 [WRITE ADMIN NO_ASYNC_LOADING NOSCRIPT] [WRITE ADMIN SLOW DANGEROUS] [] [] Server(cluster::import_from)
-        => "0.1.0" "cluster" "O(N) with N keys on the other server." "Copies the keys of this node's slots from a single server."
-        "host port=integer [DB db=integer] [authentication: AUTH auth | <auth2: AUTH2 username password>] [REPLACE]";
     "cluster|peer" -4 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT ALL_DBS] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::peer)
         => "0.1.0" "cluster" "O(N) with N slots." "Used between nodes, for migrations and forwarded commands." "subcommand argument [argument ...]";
     "cluster|syncslots" -3 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::syncslots)

@@ -28,13 +28,10 @@ use crate::data::keyspace::Keyspace;
 use crate::data::stats::Stats;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::features::acl::permission::{Audit, Permissions};
-use crate::features::key_import::state::KeyImport;
 use crate::features::memcached::state as memcached;
 use crate::features::memory::evict;
 use crate::features::memory::evict::Eviction;
 use crate::features::migrate::state::Transfers;
-use crate::features::peers::state::caller::Caller;
-use crate::features::peers::state::calls::Calls;
 use crate::features::recording::authors::Authors;
 use crate::features::scripting::state::Scripts;
 use crate::features::slot_moves::state::Moves;
@@ -72,7 +69,6 @@ feature_states! {
     Moves => moves;
     Scripts => scripts;
     Transfers => suspended.transfers;
-    Vec<KeyImport> => key_imports;
 }
 
 /// State.
@@ -169,11 +165,6 @@ impl<Own> Executor<'_, Own> {
     /// Evicts keys before a command. False if the memory is still over the limit and nothing is left to evict.
     pub(crate) fn make_room(&mut self, now: Now) -> bool {
         evict::make_room(&mut Eviction!(self.0), now)
-    }
-
-    /// Why the append-only file allows no writes now.
-    pub(crate) fn disk_refusal(&self) -> Option<String> {
-        self.0.persistence.write_gate().map(|gate| gate.message())
     }
 
     /// Whether as many replicas are connected as writes need.
@@ -293,22 +284,5 @@ impl Executor<'_, Transfers> {
     /// Whether no command is executed, since files are read again.
     pub(crate) fn is_reloading(&self) -> bool {
         self.0.debug.reloading
-    }
-}
-
-/// For imports of keys, which call other servers.
-impl Executor<'_, Vec<KeyImport>> {
-    pub(crate) fn calls(&mut self) -> &mut Calls {
-        &mut self.0.calls
-    }
-
-    /// Whether neither the data nor the journal may be touched now.
-    pub(crate) fn is_data_frozen(&self) -> bool {
-        self.0.is_data_frozen()
-    }
-
-    /// Answers with an error.
-    pub(crate) fn fail(&mut self, caller: Caller, why: &str) {
-        caller.answer(&mut self.0.sessions, &mut self.0.stats, Err(why));
     }
 }

@@ -2,7 +2,7 @@
 
 const LINES_MAX = 200;
 const WITH_SECRETS =
-  /^(auth |acl setuser |(hello|migrate|cluster import-from) (.* )?auth2? |(config|sentinel( config)?) set (.* )?\S*(pass|auth) )/is;
+  /^(auth |acl setuser |(hello|migrate) (.* )?auth2? |(config|sentinel( config)?) set (.* )?\S*(pass|auth) )/is;
 
 export const hasSecret = (line) => WITH_SECRETS.test(line.replace(/["']/g, "").trim().replace(/\s+/g, " "));
 

@@ -18,7 +18,6 @@ const NOT_SENT: [&str; 15] = [
     "flushdb",
     "restore",
     "cluster|flushslot",
-    "cluster|import-from",
     "cluster|transfer",
     "flushall",
     "ft._sync",

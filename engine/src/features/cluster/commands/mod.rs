@@ -24,9 +24,9 @@ use crate::data::waiting::timeout_milliseconds;
 use crate::executor::handle::Executor;
 use crate::executor::server_state::{Conditions, Server};
 use crate::executor::transaction;
+use crate::features::migrate;
 use crate::features::peers::state::caller::Caller;
 use crate::features::slot_moves::{self, Context, rebalance, slot_orders};
-use crate::features::{key_import, migrate};
 use crate::resp::Output;
 use crate::value::number::parse_i64;
 use reprise_base::info::Fields;
@@ -519,14 +519,6 @@ pub(crate) fn info(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// `CLUSTER IMPORT-FROM host port [DB db] [AUTH password | AUTH2 user password] [REPLACE]`, of Reprise.
-pub(crate) fn import_from(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    cluster_and_session(s)?;
-    crate::features::slot_moves::commands::must_be_alone(s)?;
-    crate::features::slot_moves::commands::must_be_operator(s)?;
-    key_import::begin(s, args)
-}
-
 /// `CLIENT FORWARD ON | OFF`, of Reprise: whether a cluster node or a member of a group forwards for this connection.
 pub(crate) fn client_forward(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if !s.state.config.declares_group() {
@@ -778,6 +770,4 @@ const HELP: &[&str] = &[
     "    Move slots, with their keys, to this node; or return or stop migrations.",
     "DRAIN [CANCEL]",
     "    Give all slots of this node to the other primaries.",
-    "IMPORT-FROM <host> <port> [DB <db>] [AUTH <password>|AUTH2 <username> <password>] [REPLACE]",
-    "    Copy the keys of this node's slots from a single server.",
 ];

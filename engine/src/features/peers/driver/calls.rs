@@ -1,4 +1,4 @@
-//! Runs what works by connections to other nodes: migrations of slots, forwarded commands, imports of keys, a group's hellos.
+//! Runs what works by connections to other nodes: migrations of slots, forwarded commands, a group's hellos.
 
 use super::links::LinkKind;
 use crate::engine::Engine;
@@ -7,7 +7,7 @@ use crate::face::Now;
 use crate::features::forwarding::node_call::NodeCalls;
 use crate::features::group::driver::hellos::Exchange;
 use crate::features::peers::state::calls::Want;
-use crate::features::{forwarding, key_import, scripting};
+use crate::features::{forwarding, scripting};
 
 impl Engine {
     /// Lets these features do all that they can now; with `may_copy`, also one step of each copy of slots. True if that has
@@ -34,9 +34,7 @@ impl Engine {
         }
         if is_node {
             self.advance_slot_moves(now, may_copy);
-            let state = &mut self.state;
-            key_import::advance(&mut Executor::of(state), now);
-            forwarding::advance(state, now, &woken);
+            forwarding::advance(&mut self.state, now, &woken);
             self.advance_cluster_users(now);
         }
         let state = &mut self.state;

@@ -39,7 +39,7 @@ fn error(text: String) -> CommandError {
 }
 
 /// Refuses a command that may block where it cannot.
-pub(crate) fn must_be_alone(s: &Server<'_>) -> Outcome {
+fn must_be_alone(s: &Server<'_>) -> Outcome {
     match s.session.is(alert::MULTI | alert::MUTED | alert::TRUSTED) || s.session.is_script() {
         true => Err(CommandError::fixed("ERR This command cannot wait here")),
         false => Ok(()),
@@ -47,7 +47,7 @@ pub(crate) fn must_be_alone(s: &Server<'_>) -> Outcome {
 }
 
 /// Refuses a command that writes any key, unless the user may do that and may assign slots: `+@write` is not enough.
-pub(crate) fn must_be_operator(s: &Server<'_>) -> Outcome {
+fn must_be_operator(s: &Server<'_>) -> Outcome {
     let (state, session) = (&*s.state, &*s.session);
     let words: [&[u8]; 4] = [b"CLUSTER", b"SETSLOT", b"0", b"STABLE"];
     let setslot = request::resolve(&words, state.index.find_original(words[0]))?;
