@@ -6,7 +6,7 @@ mod example;
 mod tests;
 
 pub(crate) use reprise_keyspace::module::ModuleCommand;
-pub use reprise_keyspace::module::{Module, ModuleType};
+pub use reprise_keyspace::module::{Module, ModuleType, definitions};
 
 use reprise_base::data_type::{TypeInfo, Types};
 use reprise_keyspace::command_spec::category;

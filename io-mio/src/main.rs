@@ -30,6 +30,7 @@ mod mapped;
 mod memcached;
 mod memtest;
 mod metrics;
+mod moving;
 mod oom;
 mod pages;
 mod poll;
@@ -93,6 +94,7 @@ fn main() -> ExitCode {
         Tool::Demo => reprise_client::demo::run(args),
         Tool::ImageConfig => image_config::run(&words),
         Tool::Memcached => perform(program, Task::of_memcached(args)),
+        Tool::Move => reprise_client::moving::run(args, moving::FORMATS),
         Tool::Replay => {
             sys::allow_huge_pages(true);
             reprise_record::replay::run(args)

@@ -52,6 +52,7 @@ fn command() -> Command {
         .subcommand(reprise_client::cli::command().name("cli"))
         .subcommand(reprise_client::benchmark::command().name("benchmark"))
         .subcommand(check)
+        .subcommand(reprise_client::moving::command())
         .subcommand(reprise_client::undo::command())
         .subcommand(reprise_record::replay::command())
         .subcommand(memcached::Options::command())

@@ -23,6 +23,8 @@ pub(crate) enum Tool {
     ImageConfig,
     /// `reprise memcached`.
     Memcached,
+    /// `reprise move`.
+    Move,
     /// `reprise replay`.
     Replay,
     /// `reprise sentinel`.
@@ -34,7 +36,7 @@ pub(crate) enum Tool {
 }
 
 /// The subcommand of each tool. With hyphens it ends the tool's own name: `reprise-check-rdb`, `redis-check-rdb`.
-const SUBCOMMANDS: [(Tool, &[&str]); 11] = [
+const SUBCOMMANDS: [(Tool, &[&str]); 12] = [
     (Tool::Benchmark, &["benchmark"]),
     (Tool::CheckAof, &["check", "aof"]),
     (Tool::CheckRdb, &["check", "rdb"]),
@@ -42,6 +44,7 @@ const SUBCOMMANDS: [(Tool, &[&str]); 11] = [
     (Tool::Demo, &["demo"]),
     (Tool::ImageConfig, &["image-config"]),
     (Tool::Memcached, &["memcached"]),
+    (Tool::Move, &["move"]),
     (Tool::Replay, &["replay"]),
     (Tool::Sentinel, &["sentinel"]),
     (Tool::Server, &["server"]),

@@ -519,7 +519,9 @@ fn an_append_only_file_can_be_piped_into_a_server() {
 fn moving_as_the_guide_tells_loses_no_write() {
     let guide = include_str!("../../docs/guides/moving.md");
     let script = (guide.split("```")).find(|block| block.contains(" failover to "));
-    let script = script.and_then(|block| block.strip_prefix("sh")).unwrap();
+    let script = script
+        .and_then(|block| block.strip_prefix("sh example"))
+        .unwrap();
     let peers = (oracle().into_iter())
         .chain(peers::every_redis())
         .chain(peers::valkey());

@@ -21,6 +21,7 @@ mod limits;
 mod memcached;
 mod memory_limit;
 mod migrate;
+mod moving;
 mod newest_peers;
 mod operate;
 mod own_files;

@@ -269,6 +269,11 @@ impl Connection {
         self.result()
     }
 
+    /// A count that grows by the length of each reply that is received.
+    pub(crate) fn decoded_bytes(&self) -> u64 {
+        self.decoder.used_bytes()
+    }
+
     /// The socket, to poll it or to set its time limits.
     pub(crate) fn socket(&self) -> &Socket {
         &self.stream.socket

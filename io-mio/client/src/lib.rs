@@ -1,17 +1,19 @@
 //! The tools that talk to a server, with the options and the output of Redis's: [`cli`] with its cluster manager, and
 //! [`benchmark`]. They do not depend on the engine, and work with Redis and Valkey as well. [`demo`] starts servers
-//! of its own, and [`undo`] is for Reprise alone.
+//! of its own, [`undo`] is for Reprise alone, and [`moving`] takes data to it.
 
 pub mod benchmark;
 pub mod cli;
 mod cluster;
 mod connection;
 pub mod demo;
+pub mod moving;
 mod password;
 mod resp;
 mod slot;
 mod target;
 mod tls;
+mod topology;
 pub mod undo;
 mod variables;
 

@@ -110,6 +110,8 @@ pub(crate) struct Decoder {
     buffer: Vec<u8>,
     /// How many bytes of the buffer are decoded.
     used: usize,
+    /// How many were, and are dropped.
+    dropped: u64,
     parser: Parser<Value>,
 }
 
@@ -117,8 +119,13 @@ impl Decoder {
     /// Adds bytes that were received.
     pub(crate) fn feed(&mut self, bytes: &[u8]) {
         self.buffer.drain(..self.used);
-        self.used = 0;
+        self.dropped += std::mem::take(&mut self.used) as u64;
         self.buffer.extend_from_slice(bytes);
+    }
+
+    /// How many of all bytes that were fed have been used.
+    pub(crate) fn used_bytes(&self) -> u64 {
+        self.dropped + self.used as u64
     }
 
     /// Moves bytes that are not decoded yet into `out`, for what is no reply, such as a snapshot. Returns how many.

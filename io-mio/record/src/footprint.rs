@@ -1,7 +1,7 @@
 //! What a command of the change log reads and writes, as far as its words tell.
 
 use reprise_engine::changes::Effect;
-use reprise_engine::commands::table::{Command, Index, Properties, key};
+use reprise_engine::commands::table::{Command, Index, Properties, flag, key};
 use reprise_engine::resp::{Arg, Decoded, Limits, Partial, decode, write_command};
 use reprise_engine::store::ItemMeta;
 use std::sync::LazyLock;
@@ -115,6 +115,40 @@ fn header(bytes: &[u8], kind: u8) -> Option<(usize, &[u8])> {
         number = number * 10 + usize::from(byte - b'0');
     }
     None
+}
+
+/// What a command of a replication stream changes.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Reach<'a> {
+    /// These keys, each with its database; perhaps none.
+    Keys(Vec<(usize, &'a [u8])>),
+    /// The libraries of functions.
+    Functions,
+    /// Definitions, or keys that it does not name.
+    Anything,
+    /// There is no such command.
+    Unknown,
+}
+
+/// What a command changes with this database selected. Changes through links between keys are not included.
+pub fn reach<'a>(db: usize, words: &[&'a [u8]]) -> Reach<'a> {
+    let mut footprint = Footprint::of_words(words, false);
+    footprint.db = db;
+    let Some(command) = footprint.number.map(|number| COMMANDS.0.all()[number]) else {
+        return Reach::Unknown;
+    };
+    let subcommand = words.get(1).and_then(|word| command.subcommand(word));
+    let flags = subcommand.unwrap_or(command).flags;
+    let in_database = |db| footprint.written().map(move |key| (db, key));
+    let keys = Vec::from_iter(footprint.databases().flat_map(in_database));
+    match footprint.class {
+        Class::Functions => Reach::Functions,
+        Class::Definitions => Reach::Anything,
+        _ if flags & flag::SCRIPT != 0 || flags & flag::WRITE != 0 && keys.is_empty() => {
+            Reach::Anything
+        }
+        _ => Reach::Keys(keys),
+    }
 }
 
 /// A key among a command's words.

@@ -22,5 +22,6 @@ mod space;
 mod tests;
 pub mod time;
 
+pub use footprint::{Reach, reach};
 pub use recorded::{Recorded, RecordedTurn, Written};
 pub use space::{Directory, Space};

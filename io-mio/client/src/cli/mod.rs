@@ -6,11 +6,11 @@
 
 mod arguments;
 mod eval;
-mod failure;
+pub(crate) mod failure;
 mod format;
-mod interrupt;
+pub(crate) mod interrupt;
 mod keyspace;
-mod modes;
+pub(crate) mod modes;
 mod options;
 mod output;
 mod prompt;

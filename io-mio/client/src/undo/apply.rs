@@ -143,6 +143,7 @@ impl Run<'_> {
             for item in items {
                 let is_key = text(item, "kind") == b"key";
                 let owner = servers
+                    .topology
                     .owner(text(item, "name"))
                     .filter(|_| is_key)
                     .unwrap_or(plan.shard);
@@ -156,11 +157,11 @@ impl Run<'_> {
                 }
             }
             for ((owner, db), mut items) in keys {
-                let place = (&servers.shards[owner].primary.clone(), db);
+                let place = (&servers.topology.shards[owner].primary.clone(), db);
                 if takes_moved {
                     // The slot may have been at any of them.
-                    for other in (0..servers.shards.len()).filter(|it| *it != plan.shard) {
-                        let other = (&servers.shards[other].primary.clone(), db);
+                    for other in (0..servers.topology.shards.len()).filter(|it| *it != plan.shard) {
+                        let other = (&servers.topology.shards[other].primary.clone(), db);
                         self.skip_counters_undone_before(servers, other, &mut items)?;
                     }
                 }
@@ -179,7 +180,7 @@ impl Run<'_> {
     fn define(&mut self, servers: &mut Servers, plan: &Plan, item: &Value) -> Outcome {
         let (kind, db) = (text(item, "kind"), number(item, "db"));
         let is_library = kind == b"library";
-        let primary = servers.shards[if is_library { plan.shard } else { 0 }]
+        let primary = servers.topology.shards[if is_library { plan.shard } else { 0 }]
             .primary
             .clone();
         let mut reply = Value::Simple("DONE".into());

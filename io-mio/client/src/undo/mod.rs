@@ -31,6 +31,12 @@ enum Failure {
     Other(String),
 }
 
+impl From<String> for Failure {
+    fn from(text: String) -> Failure {
+        Failure::Other(text)
+    }
+}
+
 impl Failure {
     fn of(server: &impl ToString, error: connection::Error) -> Failure {
         match error {

@@ -1,10 +1,11 @@
 //! Gets a plan for each shard, from the server that has the most of the changes.
 
 use super::options::Selection;
-use super::servers::{Servers, Shard};
+use super::servers::Servers;
 use super::{Failure, Outcome, show};
 use crate::resp::Value;
 use crate::target::Address;
+use crate::topology::Shard;
 
 /// How far the times of one change may be apart on a primary and its replica.
 const LAG_US: u64 = 1_000_000;
@@ -144,7 +145,10 @@ pub(crate) fn make(servers: &mut Servers, selection: &Selection) -> Outcome<Plan
         warnings: Vec::new(),
         is_whole: true,
     };
-    let (entry, shards) = (servers.target.address.clone(), servers.shards.clone());
+    let (entry, shards) = (
+        servers.target.address.clone(),
+        servers.topology.shards.clone(),
+    );
     let planning = Planning {
         selection,
         label: plans.label.clone(),

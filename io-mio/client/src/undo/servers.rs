@@ -2,12 +2,11 @@
 
 use super::{Failure, Outcome};
 use crate::cluster::console;
-use crate::cluster::link::info_field;
-use crate::cluster::view::{Entry, View};
+use crate::cluster::view::View;
 use crate::connection::{Connection, Error};
 use crate::resp::Value;
-use crate::slot::{self, SLOTS};
 use crate::target::{Address, Target};
+use crate::topology::Topology;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry::{Occupied, Vacant};
 use std::thread;
@@ -23,20 +22,11 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// How often it is said that a server is still at work.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// A primary, and the servers that may have recorded its data, too.
-#[derive(Clone)]
-pub(crate) struct Shard {
-    pub primary: Address,
-    pub others: Vec<Address>,
-}
-
 pub(crate) struct Servers {
     /// The server that the user has named.
     pub target: Target,
-    /// In a cluster, in the order of their lowest slots.
-    pub shards: Vec<Shard>,
-    /// In a cluster, the index of each slot's shard.
-    owners: Vec<usize>,
+    /// The `others` of a shard may have recorded its data, too. A primary without slots may have had some.
+    pub topology: Topology,
     /// With the database that each has selected.
     connections: HashMap<Address, (Connection, u64)>,
 }
@@ -56,23 +46,22 @@ impl Servers {
                 connect_timeout: Some(TIMEOUT),
                 ..target
             },
-            shards: Vec::new(),
-            owners: Vec::new(),
+            topology: Topology::default(),
             connections: HashMap::new(),
         };
-        match servers
+        servers.topology = match servers
             .text(&entry, &["CLUSTER", "NODES"])?
             .and_then(|it| View::parse(&it))
         {
-            Some(view) => servers.add_cluster(&view),
-            None => servers.add_replicated()?,
-        }
-        if servers.shards.is_empty() {
+            Some(view) => Topology::of_cluster(&entry, &view),
+            None => servers.find_primary(&entry)?,
+        };
+        if servers.topology.shards.is_empty() {
             return Err(Failure::Other(format!(
                 "The cluster of {entry} has no slots"
             )));
         }
-        for shard in &mut servers.shards {
+        for shard in &mut servers.topology.shards {
             let is_new = |it: &&Address| **it != shard.primary && !shard.others.contains(it);
             shard
                 .others
@@ -81,70 +70,18 @@ impl Servers {
         Ok(servers)
     }
 
-    fn add_cluster(&mut self, view: &View) {
-        let address = |node: &Entry| match node.has("myself") {
-            true => Some(self.target.address.clone()),
-            false => Some(node.endpoint.as_ref()?.address()),
-        };
-        let nodes = || view.others.iter().chain([&view.myself]);
-        // (One without slots may have had some when the change was made.)
-        let mut primaries = Vec::from_iter(nodes().filter(|it| it.has("master")));
-        primaries.retain(|it| !it.ranges.is_empty() || !it.has("fail") && !it.has("handshake"));
-        primaries.sort_by_key(|it| it.ranges.first().map_or(SLOTS, |range| range.0));
-        self.owners = vec![0; SLOTS.into()];
-        for node in primaries {
-            let Some(primary) = address(node) else {
-                continue;
-            };
-            node.slots()
-                .for_each(|slot| self.owners[usize::from(slot)] = self.shards.len());
-            let replicas =
-                nodes().filter(|it| it.primary.as_ref() == Some(&node.id) && !it.has("fail"));
-            let others = replicas.filter_map(address).collect();
-            self.shards.push(Shard { primary, others });
-        }
-    }
-
     /// Waits for a primary, since one may just be elected.
-    fn add_replicated(&mut self) -> Outcome {
+    fn find_primary(&mut self, entry: &Address) -> Outcome<Topology> {
         let start = Instant::now();
         loop {
-            match self.follow_replication() {
-                Ok(shard) => break self.shards.push(shard),
-                Err(failure) if start.elapsed() > ELECTION => return Err(failure),
-                Err(_) => thread::sleep(PAUSE),
+            let found = Topology::of_replication(entry, |address| {
+                let info = self.text(address, &["INFO", "server", "replication"]);
+                info.map(Option::unwrap_or_default)
+            });
+            if found.is_ok() || start.elapsed() > ELECTION {
+                return found;
             }
-        }
-        Ok(())
-    }
-
-    fn follow_replication(&mut self) -> Outcome<Shard> {
-        let (mut primary, mut others) = (self.target.address.clone(), Vec::new());
-        let mut ids = Vec::new();
-        loop {
-            let info = self
-                .text(&primary, &["INFO", "server", "replication"])?
-                .unwrap_or_default();
-            let field = |name: &str| info_field(&info, name);
-            let address = |host: &str, port: &str| Address::parse(&format!("{host}:{port}"));
-            if field("role") != Some("slave") {
-                for replica in (0..).map_while(|n| field(&format!("slave{n}"))) {
-                    let part = |name| replica.split(',').find_map(|it| it.strip_prefix(name));
-                    let found = part("ip=")
-                        .zip(part("port="))
-                        .and_then(|(host, port)| address(host, port));
-                    others.extend(found.filter(|it| !others.contains(it)));
-                }
-                return Ok(Shard { primary, others });
-            }
-            let next = field("master_host").zip(field("master_port"));
-            let next = next.filter(|_| !ids.contains(&field("run_id").map(String::from)));
-            ids.push(field("run_id").map(String::from));
-            let lost = || Failure::Other(format!("{primary} is a replica, and knows no primary"));
-            let next = next
-                .and_then(|(host, port)| address(host, port))
-                .ok_or_else(lost)?;
-            others.push(std::mem::replace(&mut primary, next));
+            thread::sleep(PAUSE);
         }
     }
 
@@ -160,11 +97,6 @@ impl Servers {
         });
         let own = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
         of_server.map_or(own.as_micros() as u64, i64::unsigned_abs)
-    }
-
-    /// In a cluster, the index of the shard that has a key.
-    pub(crate) fn owner(&self, key: &[u8]) -> Option<usize> {
-        self.owners.get(usize::from(slot::of_key(key))).copied()
     }
 
     /// `None` if the server or the user does not have the command.

@@ -104,7 +104,13 @@ fn change(change: &Value) -> String {
 
 /// The latest changes of each primary; or of the server that was named, whose ids `--change` takes.
 pub(crate) fn list(servers: &mut Servers, selection: &Selection) -> Outcome {
-    let mut asked = Vec::from_iter(servers.shards.iter().map(|shard| shard.primary.clone()));
+    let mut asked = Vec::from_iter(
+        servers
+            .topology
+            .shards
+            .iter()
+            .map(|shard| shard.primary.clone()),
+    );
     if let [only] = &mut asked[..] {
         *only = servers.target.address.clone();
     }
@@ -209,7 +215,7 @@ pub(crate) fn preview(
     selection: &Selection,
     is_verbose: bool,
 ) -> Outcome {
-    heading(plans, selection, servers.shards.len());
+    heading(plans, selection, servers.topology.shards.len());
     samples(servers, plans, is_verbose)?;
     let [restore, delete, keep] = ["restore", "delete", "keep"].map(|name| plans.sum(name));
     if restore + delete + keep > 0 {

@@ -7,7 +7,7 @@ mod pipe;
 pub(crate) mod rdb;
 pub(crate) mod replica;
 mod sampler;
-mod snapshot;
+pub(crate) mod snapshot;
 mod spectrum;
 mod stat;
 

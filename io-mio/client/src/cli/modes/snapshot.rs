@@ -110,7 +110,7 @@ impl<'a> Transfer<'a> {
     }
 
     /// The next line that is not empty.
-    fn line(&mut self) -> Result<Vec<u8>> {
+    pub(crate) fn line(&mut self) -> Result<Vec<u8>> {
         let (mut line, mut byte) = (Vec::new(), [0]);
         while line.len() < MAX_LINE_BYTES {
             self.read(&mut byte)?;
