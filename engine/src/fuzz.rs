@@ -18,6 +18,7 @@ pub use value::value;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::net::{Ipv4Addr, SocketAddr};
+use reprise_base::compression::{Codec, Compression, Content, Packer, Unpacker};
 
 use crate::acl::Acl;
 use crate::cluster::ledger::Ledger;
@@ -48,6 +49,7 @@ const TARGETS: &[(&str, Target)] = &[
     ("bus", bus),
     ("calls", calls),
     ("changes", changes),
+    ("compression", compression),
     ("config", config),
     ("glob", glob),
     ("group", group),
@@ -96,6 +98,33 @@ pub fn settings(data: &[u8]) {
         apply::put_into_effect(state, items);
     }
     assert_eq!(state.acl.text(), users);
+}
+
+/// A compressed replication stream: its content does not depend on how it is split. And any bytes come back from being packed.
+pub fn compression(data: &[u8]) {
+    if let (Some(whole), Some(split)) = (unpacked(data, usize::MAX), unpacked(data, 3)) {
+        assert!(whole == split);
+    }
+    for compression in [Compression::Level(1), Compression::Codec(Codec::Lz4)] {
+        let mut packer = Packer::new(compression, Content::Stream).expect("it is on");
+        let packed = Vec::from_iter(data.chunks(500).flat_map(|piece| packer.pack(piece)));
+        let is_tried = (1..=1 << 20).contains(&data.len());
+        assert!(!is_tried || unpacked(&packed, 7).as_deref() == Some(data));
+    }
+}
+
+/// `None` if the stream is plain or damaged, or has more than a megabyte.
+fn unpacked(stream: &[u8], step: usize) -> Option<Vec<u8>> {
+    let (mut unpacker, mut plain) = (Unpacker::of_stream(*stream.first()?)?, Vec::new());
+    for piece in stream.chunks(step) {
+        unpacker.feed(piece);
+        while unpacker.unpack(&mut plain).ok()? {
+            if plain.len() > 1 << 20 {
+                return None;
+            }
+        }
+    }
+    Some(plain)
 }
 
 /// ACL rules, as lines of a file and as arguments: the rules that describe a user must create the same user again,

@@ -8,6 +8,7 @@ extern crate alloc;
 pub mod acl;
 pub mod certificates;
 pub mod changes;
+pub mod compression;
 pub mod config;
 pub mod data_type;
 pub mod face;

@@ -384,10 +384,13 @@ fn directives_for_the_lag_of_a_migration_are_accepted_without_effect() {
 #[test]
 fn tuning_of_newer_servers_is_reported_and_protection_is_never_ignored() {
     let config =
-        load("repl-compression 3\nforkless-policy prefer-forkless\nrepl-throttling-enabled no")
+        load("repl-compression-max-latency 3\nforkless-policy prefer-forkless\nrepl-throttling-enabled no")
             .unwrap();
     let reported: Vec<_> = config.idle().map(|(name, _)| name).collect();
-    assert_eq!(reported, ["forkless-policy", "repl-compression"]);
+    assert_eq!(
+        reported,
+        ["forkless-policy", "repl-compression-max-latency"]
+    );
     assert!(load("repl-compression lz4").is_ok());
     assert!(
         load("cluster-bus-port-protected-mode yes")

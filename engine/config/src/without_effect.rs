@@ -19,7 +19,6 @@ const PLAIN_COMMANDS: &str = "shards are asked with plain commands";
 const NO_BACKUP: &str = "there is no BACKUP command";
 const OWN_TEMPLATES: &str = "small hashes share their field names by themselves";
 const HOTKEYS_ON_DEMAND: &str = "hot keys are tracked after HOTKEYS START";
-const PLAIN_STREAM: &str = "replication is not compressed";
 const FREED_IN_STEPS: &str = "large values and databases are always freed in small steps";
 
 /// Directives without effect, by name, with the reason.
@@ -107,8 +106,10 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
     ("rdma-completion-vector", NO_RDMA),
     ("rdma-port", NO_RDMA),
     ("rdma-rx-size", NO_RDMA),
-    ("repl-compression", PLAIN_STREAM),
-    ("repl-compression-max-latency", PLAIN_STREAM),
+    (
+        "repl-compression-max-latency",
+        "what is compressed is sent at once",
+    ),
     ("repl-throttling-enabled", "only no is accepted"),
     ("replica-lazy-flush", FREED_IN_STEPS),
     (

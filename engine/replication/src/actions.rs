@@ -5,6 +5,7 @@ use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use reprise_base::compression::Compression;
 use reprise_base::{ConnId, LogLevel};
 
 /// The directives that replication reads; the engine updates them after CONFIG SET.
@@ -16,6 +17,8 @@ pub struct Settings {
     pub backlog_bytes: u64,
     /// `repl-backlog-ttl` in seconds; 0 keeps the backlog for ever.
     pub backlog_ttl_s: u64,
+    /// `repl-compression`.
+    pub compression: Compression,
     /// `repl-diskless-load`. It only decides whether the log says that snapshots go to the parser or to disk.
     pub diskless_load: bool,
     /// `repl-diskless-sync`.
@@ -73,6 +76,7 @@ impl Default for Settings {
             announce_ip: None,
             backlog_bytes: 1 << 20,
             backlog_ttl_s: 3600,
+            compression: Compression::Off,
             diskless_load: false,
             diskless_sync: true,
             diskless_sync_delay_s: 5,

@@ -228,6 +228,12 @@ impl Replication {
             if link.replconf.is_incomplete {
                 replica.add("incomplete", true);
             }
+            if let Some(codec) = link.packing.codec() {
+                let (plain, packed) = link.packing.totals;
+                replica.add("repl_compression", codec.name());
+                replica.add("repl_compressed_bytes", packed);
+                replica.add("repl_uncompressed_bytes", plain);
+            }
             out.add_about("slave{}", n, replica);
         }
         if let Some(reason) = self.serving.full_sync_reason {

@@ -18,6 +18,7 @@
 //! The *backlog* is no separate buffer: the newest `repl-backlog-size` bytes of the journal are kept.
 
 mod channel;
+mod compression;
 mod limits;
 mod recall;
 mod sync;
@@ -35,6 +36,8 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use channel::Reservation;
+use compression::{Offer, Packing};
+use reprise_base::compression::{Compression, Content};
 use reprise_base::journal::Journal;
 use reprise_base::{Address, ConnId, Now};
 
@@ -94,6 +97,7 @@ pub(super) struct ReplconfOptions {
     pub report: Option<Report>,
     /// The member would drop what we lack, instead of taking all our data.
     pub goes_back: bool,
+    pub compression: Offer,
 }
 
 fn peer_ip(peer: &Address) -> String {
@@ -124,6 +128,7 @@ impl Default for ReplconfOptions {
             channel_client: None,
             report: None,
             goes_back: false,
+            compression: Offer::default(),
         }
     }
 }
@@ -179,11 +184,18 @@ pub(super) struct Link {
     caught_up: bool,
     over_soft_since_us: Option<u64>,
     peer_ip: String,
+    pub packing: Packing,
 }
 
 impl Link {
-    fn new(request: &SyncRequest<'_>, replconf: ReplconfOptions, now: Now) -> Link {
+    fn new(
+        request: &SyncRequest<'_>,
+        replconf: ReplconfOptions,
+        now: Now,
+        ours: Compression,
+    ) -> Link {
         Link {
+            packing: Packing::new(&replconf, ours),
             conn: request.conn,
             client: request.client,
             replconf,
@@ -418,6 +430,9 @@ impl Serving {
             link.progress_us = now.mono_us;
         }
         link.pending = bytes;
+        if bytes == 0 {
+            link.packing.pending_plain = 0;
+        }
         // (Redis closes the connection for its snapshot itself.)
         let closing = bytes == 0 && link.state == LinkState::Closing && !link.is_hidden();
         let queued =
@@ -624,6 +639,7 @@ impl Serving {
         self.expire_reservations(cx);
         self.recall.expire(cx.now.mono_us);
         self.check_soft_limits(cx);
+        self.renew_compression(cx);
         self.expire_backlog(cx);
     }
 
@@ -742,15 +758,28 @@ impl Serving {
         }
         self.check_hard_limits(cx);
         for link in &mut self.links {
-            let room = WINDOW_BYTES.saturating_sub(link.pending);
+            // (However well it compresses, one turn packs no more than it would send.)
+            let room = WINDOW_BYTES.saturating_sub(link.pending.max(link.packing.pending_plain));
             if !link.streaming || room == 0 || link.position >= cx.journal.sealed() {
                 continue;
             }
-            for bytes in cx.journal.read(link.position, room) {
-                link.position += bytes.len() as u64;
+            let mut send = |link: &mut Link, bytes: Bytes| {
                 cx.stats.output_bytes += bytes.len() as u64;
                 link.send(cx.now, cx.out, bytes);
+            };
+            let pieces = cx.journal.read(link.position, room);
+            if link.packing.codec().is_none() {
+                for bytes in pieces {
+                    link.position += bytes.len() as u64;
+                    send(link, bytes);
+                }
+                continue;
             }
+            let plain = Vec::from_iter(pieces).concat();
+            link.position += plain.len() as u64;
+            link.packing.pending_plain += plain.len() as u64;
+            let packed = link.packing.pack(Content::Stream, &plain);
+            send(link, packed.expect("it has a codec"));
         }
     }
 }
@@ -786,7 +815,7 @@ impl Serving {
             report: Some(report),
             ..ReplconfOptions::default()
         };
-        let mut link = Link::new(&request, replconf, now);
+        let mut link = Link::new(&request, replconf, now, Compression::Off);
         (link.state, link.confirmed_offset) = (LinkState::Online, offset);
         self.links.retain(|old| old.client != number);
         self.links.push(link);

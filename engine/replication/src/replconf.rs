@@ -12,6 +12,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use reprise_base::ConnId;
+use reprise_base::compression::{Codec, Compression};
 use reprise_base::resp::{error_text, is_host};
 use reprise_value::number::parse_i64;
 
@@ -105,7 +106,7 @@ impl Serving {
                 Some(link) => &mut link.replconf,
                 None => self.replconf.entry(conn).or_default(),
             };
-            if let Err(error) = replconf.set(option, value) {
+            if let Err(error) = replconf.set(option, value, cx.settings.compression) {
                 return Next::Reply(Error(error));
             }
         }
@@ -114,7 +115,7 @@ impl Serving {
 }
 
 impl ReplconfOptions {
-    fn set(&mut self, option: &[u8], value: &[u8]) -> Result<(), Vec<u8>> {
+    fn set(&mut self, option: &[u8], value: &[u8], ours: Compression) -> Result<(), Vec<u8>> {
         match option.to_ascii_lowercase().as_slice() {
             b"capa" => match value.to_ascii_lowercase().as_slice() {
                 b"eof" => self.eof = true,
@@ -124,12 +125,14 @@ impl ReplconfOptions {
                 RDB_CHANNEL => self.knows_rdb_channel = true,
                 GO_BACK => self.goes_back = true,
                 INCOMPLETE => self.is_incomplete = true,
-                // Any but a name is a capability of newer replicas: ignore it.
+                // Any but a codec or a name is a capability of newer replicas: ignore it.
                 other => {
+                    self.compression.codec = self.compression.codec.max(Codec::named(other));
                     let name = other.strip_prefix(FROM_NODE.as_bytes());
                     self.node = name.and_then(|name| name.try_into().ok()).or(self.node);
                 }
             },
+            b"compression" => self.compression.ask_level(integer(value)?, ours)?,
             b"data-end" => self.data_end = u64::try_from(integer(value)?).ok(),
             b"ip-address" => self.ip = Some(ip_address(value)?),
             b"listening-port" => self.port = integer(value)?,

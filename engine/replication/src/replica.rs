@@ -14,6 +14,7 @@
 //! AUTH [user] password  (if configured)  +OK
 //! REPLCONF listening-port n              +OK (errors are ignored)
 //! REPLCONF ip-address a (if configured)  +OK (errors are ignored)
+//! REPLCONF compression n (if configured) +OK (errors are ignored)
 //! REPLCONF capa eof capa psync2 …        +OK (errors are ignored)
 //! REPLCONF capa … version 9.2.0          +OK (errors are ignored: Redis does not know this option)
 //! REPLCONF data-end n                    +OK (errors are ignored); only sent if just keepalives follow offset n
@@ -49,6 +50,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use channel::{Channel, Dialect};
 use full_sync::FullSync;
+use reprise_base::compression::Compression;
 use reprise_base::resp::write_command;
 use reprise_base::{ConnId, Now};
 use stream::Received;
@@ -106,6 +108,8 @@ pub(super) struct Following {
     refusals: u32,
     /// The last handshake has announced port 0, so the primary does not count our acknowledgements.
     announced_no_port: bool,
+    /// `repl-compression` at the last handshake.
+    offered: Compression,
     /// The primary could not continue from our end: the next request is for what follows the data before the last
     /// keepalives, which we undo.
     from_data_end: bool,
@@ -161,6 +165,7 @@ enum HandshakeRequest {
     Auth,
     Port,
     Ip,
+    Compression,
     Capa,
     Version,
     DataEnd,
@@ -212,6 +217,7 @@ impl Following {
             data_end_unknown: false,
             refusals: 0,
             announced_no_port: false,
+            offered: Compression::Off,
             from_data_end: false,
             was_sent_back: false,
             received: Received::default(),
@@ -569,6 +575,14 @@ impl Following {
             State::Connected { .. } if has_new_port && self.link.is_some() => {
                 cx.out
                     .notice("Connecting to the master again, to announce our port");
+                self.lose(cx);
+            }
+            // (What waits is applied first, since the primary may not have it any more.)
+            State::Connected { .. }
+                if self.offered != cx.settings.compression && !self.stream_waits() =>
+            {
+                cx.out
+                    .notice("Connecting to the master again: repl-compression has changed");
                 self.lose(cx);
             }
             State::Connected { pre_psync, .. } => {

@@ -16,6 +16,7 @@ use super::{Action, Context, Settings, seconds};
 use alloc::format;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use reprise_base::compression::Content;
 
 /// A requested or running snapshot.
 #[derive(Debug)]
@@ -246,8 +247,12 @@ impl Serving {
         }
         for link in &mut self.links {
             if in_snapshot(link.state) {
+                // (The length of a file has been sent already.)
+                let packed =
+                    (snapshot.diskless).then(|| link.packing.pack(Content::Snapshot, bytes));
+                let bytes = packed.flatten().unwrap_or_else(|| bytes.clone());
                 cx.stats.output_bytes += bytes.len() as u64;
-                link.send(cx.now, cx.out, bytes.clone());
+                link.send(cx.now, cx.out, bytes);
             }
         }
     }
@@ -290,6 +295,9 @@ impl Serving {
                 continue;
             }
             if snapshot.diskless {
+                if let Some(end) = link.packing.end_snapshot() {
+                    link.send(cx.now, cx.out, end);
+                }
                 link.send(cx.now, cx.out, snapshot.mark.clone());
                 cx.out.notice(format!(
                     "Streamed RDB transfer with replica {} succeeded (socket). Waiting for REPLCONF ACK from slave to enable streaming",

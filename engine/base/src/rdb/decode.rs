@@ -15,7 +15,6 @@ pub use plain::{PLAIN_KEYS, Plain, PlainValue};
 
 use super::checksum::Checksum;
 use super::collection::PartialCollection;
-use super::container::Container;
 use super::event::{Event, RdbError, RdbErrorKind, Value};
 use super::foreign::{self, describe_module_type};
 use super::lzf::{self, Unpacking};
@@ -25,6 +24,7 @@ use super::steps::InSteps;
 use super::stream::{self, ACTIVE_TIMES};
 use super::templates::{Names, TemplatedHash, Templates};
 use super::{Decompressed, KeyMeta, Origin, kind, legacy, list, op};
+use crate::compression::Unpacker;
 use crate::data_type::{Loading, Types};
 use crate::value::listpack::{Entry, Listpack};
 use crate::value::times::MAX_TIME_MS;
@@ -50,7 +50,9 @@ const SHOWN_KEY_BYTES: usize = 256;
 pub struct Decoder {
     /// The bytes that have arrived; of a compressed file, those that are unpacked.
     buffer: Vec<u8>,
-    container: Option<Box<Container>>,
+    container: Option<Box<Unpacker>>,
+    /// The length of that file, if it is known.
+    container_len: Option<u64>,
     /// Index in `buffer` of the first unconsumed byte.
     at: usize,
     /// File offset of `buffer[at]`.
@@ -147,6 +149,7 @@ impl Decoder {
         Decoder {
             buffer: Vec::new(),
             container: None,
+            container_len: None,
             at: 0,
             offset: 0,
             wanted: 0,
@@ -541,7 +544,7 @@ impl Decoder {
             op::RESIZE_DB => {
                 // (A compressed file may have more keys. The hint need not be right.)
                 let left = match &self.container {
-                    Some(container) => container.file_len,
+                    Some(_) => self.container_len,
                     None => self.total.map(|total| total - self.offset.min(total)),
                 };
                 let most = left.unwrap_or(u64::MAX) / SMALLEST_KEY;

@@ -41,7 +41,7 @@
 //!
 //! [`Encoder`] writes version 10, which Redis 7.0 reads, unless the data [requires](Encoder::require) a later one.
 //! [`Decoder`] reads Redis's versions 1 to 17 and Valkey's 80 and 81, in pieces of any size, also from Valkey's compressed
-//! files (see `container.rs`). It reads a later version if it knows all types in it, and if a checksum at the end shows
+//! files (see [`compression`](crate::compression)). It reads a later version if it knows all types in it, and if a checksum at the end shows
 //! that it has not lost its way. [`dump`] uses the same value encoding for DUMP, RESTORE and MIGRATE.
 //!
 //! Data that needs both Valkey's types and Redis's gets Valkey's version, and each type keeps its number. Only we read that.
@@ -50,7 +50,6 @@
 
 mod checksum;
 mod collection;
-mod container;
 mod decode;
 mod decompressed;
 pub mod dump;
@@ -121,7 +120,7 @@ const MAX_VALKEY_VERSION: u32 = 81;
 
 /// Whether a file that begins with these bytes, at least five, is a snapshot. No command begins like one.
 pub fn has_signature(head: &[u8]) -> bool {
-    let magics = [Origin::Redis.magic(), b"VALKE", container::MAGIC];
+    let magics = [Origin::Redis.magic(), b"VALKE", crate::compression::MAGIC];
     magics.iter().any(|magic| head.starts_with(magic))
 }
 

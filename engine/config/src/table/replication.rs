@@ -8,6 +8,9 @@ subject! {
     masterauth: Vec<u8> = vec![], "masterauth" / "primaryauth", [SENSITIVE | UNLISTED_ALIAS];
     /// The user for that; empty for `default`.
     masteruser: Vec<u8> = vec![], "masteruser" / "primaryuser", [SENSITIVE | UNLISTED_ALIAS];
+    /// Compresses replication. Set it on both sides: to the same level of zstd from 1 to 22, as in Redis; or, as in Valkey, to
+    /// `lz4` (also `yes`) or `zstd`, of which the weaker is used, also for a diskless snapshot. It costs the primary's main thread
+    /// time for each replica. A change reconnects the links.
     repl_compression: String = text("no"), "repl-compression" => Rule::NONE.with_check(checks::repl_compression), [UNLISTED];
     repl_compression_max_latency: u32 = 100, "repl-compression-max-latency" => COUNT, [UNLISTED];
     repl_throttling_enabled: bool = false, "repl-throttling-enabled" => Rule::NONE.with_check(checks::repl_throttling), [IMMUTABLE | UNLISTED];

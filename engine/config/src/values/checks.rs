@@ -1,7 +1,8 @@
 //! Checks of single values beyond type and bounds.
 
-use super::setting::{Reason, strict_integer};
+use super::setting::Reason;
 use core::net::{Ipv4Addr, Ipv6Addr};
+use reprise_base::compression::Compression;
 use reprise_base::resp::{is_host, is_node_address};
 
 fn is_base_name(text: &[u8]) -> bool {
@@ -10,9 +11,7 @@ fn is_base_name(text: &[u8]) -> bool {
 
 /// Redis takes a level, and Valkey a codec.
 pub(crate) fn repl_compression(text: &[u8]) -> Result<(), Reason> {
-    let is_codec = |name: &&str| text.eq_ignore_ascii_case(name.as_bytes());
-    let is_level = strict_integer(text).is_some_and(|level| (0..=22).contains(&level));
-    if is_level || ["no", "yes", "lz4", "zstd"].iter().any(is_codec) {
+    if Compression::parse(text).is_some() {
         Ok(())
     } else {
         Err("argument must be no, yes, lz4, zstd or a level from 0 to 22".into())

@@ -90,7 +90,12 @@ impl Serving {
             return SyncReply::Error("ERR SYNC and PSYNC are invalid with pending output".into());
         }
         let replconf = self.replconf.get(&request.conn).cloned();
-        let mut link = Link::new(request, replconf.unwrap_or_default(), cx.now);
+        let mut link = Link::new(
+            request,
+            replconf.unwrap_or_default(),
+            cx.now,
+            cx.settings.compression,
+        );
         if link.replconf.filter != Filter::ALL && !link.replconf.eof {
             return SyncReply::Error("ERR Filtered replica requires EOF capability".into());
         }

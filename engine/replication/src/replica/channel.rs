@@ -170,6 +170,7 @@ impl Following {
         options.extend([&b"listening-port"[..], port.as_bytes()]);
         steps.extend([ChannelRequest::Options, ChannelRequest::Version]);
         channel.steps = steps;
+        options.extend(self.codec_options());
         options.extend(self.naming_options());
         self.send_on_channel(cx, &options);
         self.send_on_channel(cx, &super::handshake::VERSION);

@@ -14,6 +14,7 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use bytes::Bytes;
+use reprise_base::compression::{Codec, Compression};
 
 /// Valkey 9.0 and later sends hashes with field expiry only to replicas that announce a Valkey version that can read
 /// them.
@@ -85,6 +86,13 @@ impl Following {
                     text()
                 ));
             }
+            HandshakeRequest::Compression if error => {
+                let line = format!(
+                    "(Non critical) Master does not compress its stream: {}",
+                    text()
+                );
+                cx.out.notice(line);
+            }
             HandshakeRequest::Version if line == OLD_GROUP_OFFER && cx.expects_old_group() => {
                 return self.retry_later(
                     cx,
@@ -147,6 +155,14 @@ impl Following {
             self.send(cx, &[b"REPLCONF", b"ip-address", ip.as_bytes()]);
             steps.push_back(HandshakeRequest::Ip);
         }
+        self.offered = settings.compression;
+        if let Compression::Level(level) = self.offered {
+            self.send(
+                cx,
+                &[b"REPLCONF", b"compression", level.to_string().as_bytes()],
+            );
+            steps.push_back(HandshakeRequest::Compression);
+        }
         let mut capabilities: Vec<&[u8]> =
             [&b"REPLCONF"[..], b"capa", b"eof", b"capa", b"psync2"].to_vec();
         if settings.rdb_channel && !self.avoids_channel {
@@ -161,6 +177,7 @@ impl Following {
         if cx.group.is_active() && self.resume.is_some() && !self.was_sent_back {
             capabilities.extend([&b"capa"[..], GO_BACK]);
         }
+        capabilities.extend(self.codec_options());
         capabilities.extend(self.naming_options());
         self.send(cx, &capabilities);
         steps.push_back(HandshakeRequest::Capa);
@@ -176,6 +193,14 @@ impl Following {
         }
         self.data_end_unknown = false;
         self.state = State::Handshake(steps);
+    }
+
+    /// The words of REPLCONF that offer the configured codec and the weaker ones.
+    pub(super) fn codec_options<'a>(&self) -> Vec<&'a [u8]> {
+        let is_offered =
+            |codec: &Codec| matches!(self.offered, Compression::Codec(most) if *codec <= most);
+        let codecs = Codec::ALL.into_iter().filter(is_offered);
+        Vec::from_iter(codecs.flat_map(|codec| ["capa", codec.name()].map(str::as_bytes)))
     }
 
     /// The words of REPLCONF that say which node we mean and which we are, if we know the names.

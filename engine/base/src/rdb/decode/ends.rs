@@ -1,11 +1,11 @@
 //! The two ends of a snapshot: its signature and its checksum, and the container that may lie around them.
 
-use super::super::container::{self, Container};
 use super::super::event::RdbErrorKind;
 use super::super::reader::{ReadError, ReadResult, corrupt};
 use super::super::record::SIGNATURE_BYTES;
 use super::super::{Decompressed, Origin, VALKEY_VERSION};
 use super::{Decoder, State};
+use crate::compression::{self, Damaged, Unpacker};
 use alloc::boxed::Box;
 
 impl Decoder {
@@ -32,7 +32,7 @@ impl Decoder {
         let origin = match () {
             () if starts(Origin::Redis.magic()) => Origin::Redis,
             () if starts(Origin::Valkey.magic()) => Origin::Valkey,
-            () if starts(container::MAGIC) && self.container.is_none() => {
+            () if starts(compression::MAGIC) && self.container.is_none() => {
                 return self.open_container();
             }
             () => return Err(ReadError::Invalid(RdbErrorKind::Signature)),
@@ -63,8 +63,9 @@ impl Decoder {
 
     /// From here on the input goes to a container, and the signature is yet to come.
     fn open_container(&mut self) -> ReadResult<()> {
-        let container = Container::open(&self.buffer, self.total)?;
-        self.container = Some(Box::new(container));
+        let mut container = Box::new(Unpacker::of_snapshot());
+        container.feed(&self.buffer);
+        (self.container, self.container_len) = (Some(container), self.total);
         self.buffer.clear();
         (self.total, self.decompressed) = (None, Decompressed::default());
         Err(ReadError::Incomplete(1))
@@ -78,7 +79,8 @@ impl Decoder {
         let Some(container) = &mut self.container else {
             return Ok(false);
         };
-        let has_advanced = container.unpack(&mut self.buffer)?;
+        let has_advanced = (container.unpack(&mut self.buffer))
+            .map_err(|Damaged(why)| RdbErrorKind::Corrupt(why))?;
         if has_advanced && matches!(self.state, State::Trailer { .. }) {
             // It waits for the end of the frame, not for bytes.
             self.wanted = 0;

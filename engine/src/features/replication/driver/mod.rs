@@ -8,6 +8,7 @@ pub(crate) mod sync_file;
 
 use alloc::vec::Vec;
 use bytes::Bytes;
+use reprise_base::compression::Compression;
 
 use crate::client::{Blocked, alert};
 use crate::config::{AppendFsync, Config};
@@ -53,6 +54,7 @@ pub(crate) fn settings(config: &Config) -> Settings {
         announce_ip: text(&config.replica_announce_ip),
         backlog_bytes: config.repl_backlog_size,
         backlog_ttl_s: config.repl_backlog_ttl,
+        compression: Compression::parse(config.repl_compression.as_bytes()).unwrap_or_default(),
         diskless_load: true,
         // A group may be unable to commit until the replica has its data, so that waits neither for a disk nor for others.
         diskless_sync: config.repl_diskless_sync || config.is_group_member(),

@@ -1,4 +1,4 @@
-//! LZ4's frames. (`lz4_flex` reads them only from a source that can wait; it unpacks the blocks here.)
+//! LZ4's frames. (`lz4_flex` has them only on a source that can wait, and with `std::io`; it does the blocks here.)
 //!
 //! ```text
 //! frame  0x184D2204 flags:u8 size:u8 [length:u64] check:u8 block… 0:u32 [XXH32 of the content]      little-endian
@@ -9,7 +9,7 @@
 
 use super::{Frames, Step, Stop};
 use alloc::vec::Vec;
-use lz4_flex::block::decompress_into_with_dict;
+use lz4_flex::block::{compress_with_dict, decompress_into_with_dict};
 use xxhash_rust::xxh32::{Xxh32, xxh32};
 
 const MAGIC: u32 = 0x184D_2204;
@@ -26,7 +26,10 @@ const NOT_COMPRESSED: u32 = 1 << 31;
 /// How far a block may refer back.
 const WINDOW_BYTES: usize = 64 << 10;
 
-/// The frame that is being read.
+/// The descriptor of our own frames: linked blocks of up to [`WINDOW_BYTES`], and both kinds of checksum.
+const DESCRIPTOR: [u8; 2] = [VERSION_1 | BLOCK_CHECKSUMS | CONTENT_CHECKSUM, 0x40];
+
+/// The frame that is being read or written.
 #[derive(Default)]
 pub(super) struct Lz4 {
     flags: u8,
@@ -69,7 +72,7 @@ impl Lz4 {
         let &[flags, size] = rest.first_chunk().ok_or(Stop::Incomplete)?;
         require(flags & !OPTIONS == VERSION_1 && matches!(size, 0x40 | 0x50 | 0x60 | 0x70))?;
         let descriptor = take(rest, if flags & CONTENT_LENGTH == 0 { 2 } else { 10 })?;
-        require(take(rest, 1)? == [(xxh32(descriptor, 0) >> 8) as u8])?;
+        require(take(rest, 1)? == [check_byte(descriptor)])?;
         Ok(Lz4 {
             flags,
             block_max: 1 << (8 + 2 * (size >> 4)),
@@ -91,15 +94,54 @@ impl Lz4 {
             out[..len].copy_from_slice(bytes);
             len
         };
-        self.content.update(&out[..written]);
+        self.remember(&out[..written]);
+        Ok(written)
+    }
+
+    /// Takes note of a block's content, for the checksum and for the blocks after it.
+    fn remember(&mut self, plain: &[u8]) {
+        self.content.update(plain);
         if !self.has(INDEPENDENT_BLOCKS) {
             if self.window.len() > 2 * WINDOW_BYTES {
                 self.window.drain(..self.window.len() - WINDOW_BYTES);
             }
-            self.window.extend_from_slice(&out[..written]);
+            self.window.extend_from_slice(plain);
         }
-        Ok(written)
     }
+
+    /// Begins to write a frame.
+    pub(super) fn write_header(out: &mut Vec<u8>) -> Lz4 {
+        out.extend(MAGIC.to_le_bytes());
+        out.extend(DESCRIPTOR);
+        out.push(check_byte(&DESCRIPTOR));
+        Lz4::default()
+    }
+
+    pub(super) fn write_blocks(&mut self, plain: &[u8], out: &mut Vec<u8>) {
+        for block in plain.chunks(WINDOW_BYTES) {
+            // What a block may refer to is hashed anew for each, so a small one does not look back far.
+            let reach = (4 * block.len()).clamp(1 << 10, WINDOW_BYTES);
+            let before = &self.window[self.window.len().saturating_sub(reach)..];
+            let packed = compress_with_dict(block, before);
+            let (bytes, flag) = match packed.len() < block.len() {
+                true => (&packed[..], 0),
+                false => (block, NOT_COMPRESSED),
+            };
+            out.extend((bytes.len() as u32 | flag).to_le_bytes());
+            out.extend_from_slice(bytes);
+            out.extend(xxh32(bytes, 0).to_le_bytes());
+            self.remember(block);
+        }
+    }
+
+    pub(super) fn write_end(self, out: &mut Vec<u8>) {
+        out.extend([0; 4]);
+        out.extend(self.content.digest().to_le_bytes());
+    }
+}
+
+fn check_byte(descriptor: &[u8]) -> u8 {
+    (xxh32(descriptor, 0) >> 8) as u8
 }
 
 fn require(holds: bool) -> Result<(), Stop> {

@@ -1,3 +1,4 @@
+use super::{Codec, Compression, Content, Packer, Unpacker};
 use crate::rdb::{Decoder, Event, RdbErrorKind, Value};
 use alloc::format;
 use alloc::vec::Vec;
@@ -129,4 +130,55 @@ fn the_checksums_of_frames_vouch_for_a_later_version() {
             Err(RdbErrorKind::Unchecked(82))
         );
     }
+}
+
+const COMPRESSIONS: [Compression; 4] = [
+    Compression::Level(1),
+    Compression::Level(22),
+    Compression::Codec(Codec::Lz4),
+    Compression::Codec(Codec::Zstd),
+];
+
+/// A replica must not wait for the next write to see the last one.
+#[test]
+fn each_piece_of_a_stream_can_be_unpacked_before_the_next() {
+    let plain = snapshot("081", KEYS);
+    for (compression, step) in COMPRESSIONS.into_iter().flat_map(|it| [(it, 1), (it, 999)]) {
+        let mut packer = Packer::new(compression, Content::Stream).unwrap();
+        let (mut unpacker, mut out, mut packed_bytes) = (None, Vec::new(), 0);
+        for end in [1, 15, 29, 3000, 3050, 200_000, 200_001] {
+            let packed = packer.pack(&plain[out.len()..end]);
+            packed_bytes += packed.len();
+            let unpacker = unpacker.get_or_insert_with(|| Unpacker::of_stream(packed[0]).unwrap());
+            for piece in packed.chunks(step) {
+                unpacker.feed(piece);
+                while unpacker.unpack(&mut out).unwrap() {}
+            }
+            assert!(out == plain[..end], "{compression:?} up to {end}");
+        }
+        assert!(packed_bytes < out.len() / 4, "{compression:?}");
+    }
+    assert!(Unpacker::of_stream(b'*').is_none());
+}
+
+#[test]
+fn a_snapshot_that_is_packed_is_read_with_its_checksum() {
+    for codec in Codec::ALL {
+        let mut packer = Packer::new(Compression::Codec(codec), Content::Snapshot).unwrap();
+        let pieces = snapshot("081", KEYS);
+        let mut file = Vec::from_iter(pieces.chunks(100_000).flat_map(|it| packer.pack(it)));
+        file.extend(packer.finish());
+        assert_eq!(read(&file, 1000), Ok((KEYS, true)));
+    }
+}
+
+#[test]
+fn the_directive_takes_a_level_or_a_codec() {
+    let parse = |text: &str| Compression::parse(text.as_bytes());
+    assert_eq!(["0", "NO"].map(parse), [Some(Compression::Off); 2]);
+    assert_eq!(
+        ["1", "22", "yes", "Zstd"].map(parse),
+        COMPRESSIONS.map(Some)
+    );
+    assert_eq!(["23", "-1", "01", "", "lzf"].map(parse), [None; 5]);
 }
