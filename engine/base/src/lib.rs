@@ -27,6 +27,6 @@ use reprise_value as value;
 pub const REDIS_VERSION: &str = "8.8.0";
 
 /// The version of Valkey whose additions Reprise has. Scripts written for Valkey ask for it.
-pub const VALKEY_VERSION: &str = "9.0.0";
+pub const VALKEY_VERSION: &str = "9.2.0";
 
 pub use face::*;

@@ -18,8 +18,13 @@ use reprise_base::compression::{Codec, Compression};
 
 /// Valkey 9.0 and later sends hashes with field expiry only to replicas that announce a Valkey version that can read
 /// them.
-pub(super) const VERSION: [&[u8]; 5] =
-    [b"REPLCONF", b"capa", ALL_HASH_FORMATS, b"version", b"9.2.0"];
+pub(super) const VERSION: [&[u8]; 5] = [
+    b"REPLCONF",
+    b"capa",
+    ALL_HASH_FORMATS,
+    b"version",
+    reprise_base::VALKEY_VERSION.as_bytes(),
+];
 
 /// Refusals of PSYNC that end by themselves. After another, SYNC may be tried, whose link has no offsets and no
 /// acknowledgements for as long as it lasts.

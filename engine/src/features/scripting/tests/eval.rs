@@ -628,7 +628,7 @@ fn server_is_another_name_for_redis() {
         ("return server.call('incr', 'n')", ":1"),
         ("return server.SERVER_NAME", "$5 redis"),
         ("return server.SERVER_VERSION == redis.REDIS_VERSION", ":1"),
-        ("return server.VALKEY_VERSION_NUM", ":589824"),
+        ("return server.VALKEY_VERSION_NUM", ":590336"),
     ] {
         let reply = run(&mut engine, &format!("EVAL \"{script}\" 0"));
         assert_eq!(reply, expected, "{script}");
