@@ -16,7 +16,6 @@ const OTHER_LAYOUT: &str = "indexes are laid out differently";
 const FIXED_TEXT_RULES: &str = "text is always indexed as with the default";
 const WHOLE_PREFIXES: &str = "a prefix of any length stands for all its words";
 const PLAIN_COMMANDS: &str = "shards are asked with plain commands";
-const NO_BACKUP: &str = "there is no BACKUP command";
 const OWN_TEMPLATES: &str = "small hashes share their field names by themselves";
 const HOTKEYS_ON_DEMAND: &str = "hot keys are tracked after HOTKEYS START";
 const FREED_IN_STEPS: &str = "large values and databases are always freed in small steps";
@@ -39,8 +38,6 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
     ("array-slice-size", NO_SLICES),
     ("array-sparse-kmax", NO_SLICES),
     ("array-sparse-kmin", NO_SLICES),
-    ("backup-sealed-ttl", NO_BACKUP),
-    ("backupdirname", NO_BACKUP),
     ("bgsave-cpulist", NO_FORK),
     (
         "cluster-shard-failover",

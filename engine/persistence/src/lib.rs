@@ -27,6 +27,7 @@ mod aof;
 pub mod aof_reader;
 mod aof_sum;
 mod appender;
+mod backup;
 mod chain;
 mod info;
 mod load;
@@ -49,6 +50,7 @@ pub(crate) mod tests;
 pub use aof::FlushState;
 pub use aof_reader::{Command, CommandReader, Next};
 pub use aof_sum::{is_own_note, read_previous};
+pub use backup::{BackupOrder, BackupStatus};
 pub use file::LOAD as LOAD_FILE;
 pub use info::{AofInfo, Info, LoadingInfo, Walked};
 pub use load::READ_AHEAD;
@@ -98,6 +100,8 @@ pub(crate) mod file {
     pub(crate) const SNAPSHOT_MARKER: FileId = FileId(0x34);
     /// The current increment, while a part of the journal is read back from it.
     pub(crate) const RECALL: FileId = FileId(0x36);
+    /// The base, the increment and the manifest of a backup.
+    pub(crate) const BACKUP: [FileId; 3] = [FileId(0x37), FileId(0x38), FileId(0x39)];
     pub(crate) const RECEIVED: FileId = FileId(0x20);
     pub(crate) const SET_ASIDE: FileId = FileId(0x21);
 }
@@ -158,6 +162,10 @@ pub struct Settings {
     pub aof_timestamps: bool,
     /// `aof-rewrite-incremental-fsync`.
     pub aof_rewrite_incremental_fsync: bool,
+    /// `backupdirname`.
+    pub backup_dirname: String,
+    /// `backup-sealed-ttl` in seconds; 0 keeps a backup for ever.
+    pub backup_ttl_s: u64,
     /// `dbfilename`.
     pub db_filename: String,
     /// `rdb-save-incremental-fsync`.
@@ -195,6 +203,8 @@ impl Default for Settings {
             aof_use_rdb_preamble: true,
             aof_timestamps: false,
             aof_rewrite_incremental_fsync: true,
+            backup_dirname: "backupdir".into(),
+            backup_ttl_s: 0,
             db_filename: DEFAULT_DB_FILENAME.into(),
             rdb_save_incremental_fsync: true,
             rdb_checksum: true,
@@ -271,6 +281,7 @@ pub struct Persistence {
     aof_dir: String,
     outbox: Outbox,
     aof: Aof,
+    backup: backup::Backup,
     save: Save,
     load: Option<Load>,
     last_load: load::Figures,
@@ -292,6 +303,7 @@ impl Persistence {
     pub fn new(settings: Settings, types: Types, now: Now) -> Persistence {
         Persistence {
             aof: Aof::new(settings.append_only),
+            backup: Default::default(),
             save: Save::new(now, &settings),
             outbox: Outbox::default(),
             load: None,
@@ -347,6 +359,7 @@ impl Persistence {
                 let order = &mut self.aof.order;
                 (self.save).on_disk(now, wait, result, order, settings, outbox)
             }
+            Ticket::Backup(wait) => self.backup.on_disk(now, wait, result, settings, outbox),
             Ticket::Recall => self.on_recall(result),
             Ticket::Received(wait) => self.received.on_disk(wait, result, outbox),
             Ticket::SetAside(wait) => self.on_set_aside(now, wait, result),
@@ -372,6 +385,9 @@ impl Persistence {
     /// [`set_append_only`](Persistence::set_append_only).
     pub fn configure(&mut self, settings: Settings) {
         let moved = self.aof_dir != settings.dir;
+        if self.settings.dir != settings.dir {
+            self.backup.leave_dir(&mut self.outbox);
+        }
         let token = mem::take(&mut self.settings.token);
         self.settings = Settings {
             append_only: self.settings.append_only,
@@ -403,6 +419,7 @@ impl Persistence {
 
     /// Starts loading. Nothing else may be running.
     pub fn begin_load(&mut self, now: Now, source: Source) {
+        self.interrupt_backup("the data was loaded again");
         self.load = Some(Load::start(
             now,
             source,
@@ -600,6 +617,7 @@ impl Persistence {
         let snapshotting = self.snapshotting();
         self.aof
             .pump(now, journal, &self.settings, snapshotting, &mut self.outbox);
+        self.backup.pump(journal, &mut self.outbox);
         // (Recordings of earlier releases have no answers about space.)
         if !self.save.is_unmarked {
             self.aof.watch_room(now, &self.settings, &mut self.outbox);
@@ -642,7 +660,8 @@ impl Persistence {
 
     /// The journal must keep its data from this offset on.
     pub fn needed_from(&self) -> Option<u64> {
-        self.aof.needed_from()
+        let readers = [self.aof.needed_from(), self.backup.needed_from()];
+        readers.into_iter().flatten().min()
     }
 
     /// When [`pump`](Persistence::pump) must be called even if nothing else happens, in microseconds of the monotonic
@@ -656,6 +675,7 @@ impl Persistence {
     /// Requests a save or a rewrite if one is due and neither is running. Call it several times a second, between
     /// commands. `changes`: the number of changes to the data set so far.
     pub fn tick(&mut self, now: Now, changes: u64) {
+        self.backup.tick(now, &self.settings, &mut self.outbox);
         if self.snapshotting() || self.aof.rewriting() || self.loading() {
             return;
         }
@@ -712,6 +732,7 @@ impl Persistence {
 
     /// The journal restarts at this offset with another history, after a full synchronisation.
     pub fn rebase(&mut self, journal_offset: u64) {
+        self.interrupt_backup("the data was replaced");
         self.aof.rebase(journal_offset, &mut self.outbox);
     }
 

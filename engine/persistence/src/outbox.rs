@@ -3,12 +3,12 @@
 //! The disk answers appends in their order, and all other requests in theirs, so a queue of tickets is enough to route the
 //! answers.
 
-use super::{aof, save, set_aside, stream};
+use super::{aof, backup, save, set_aside, stream};
 use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use reprise_base::face::{DiskError, DiskReply, DiskRequest, FileId, LogLevel};
+use reprise_base::face::{ConnId, DiskError, DiskReply, DiskRequest, FileId, LogLevel};
 
 /// The disk's answer to a request.
 pub(super) type Answer = Result<DiskReply, DiskError>;
@@ -52,6 +52,8 @@ pub enum Action {
     SaveDone,
     /// The answer to [`super::Persistence::recall`]: the journal up to this offset, in pieces; none if it could not be read.
     Recalled(u64, Vec<Bytes>),
+    /// The files of the backup are at rest again. If a client has waited for that: who, and the error of its order.
+    BackupAnswer(Option<ConnId>, Option<String>),
     /// Exit at once with code 1: promised durability is lost.
     Exit,
 }
@@ -60,6 +62,7 @@ pub enum Action {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Ticket {
     Aof(aof::Wait),
+    Backup(backup::Wait),
     /// A piece of the file that is being loaded.
     LoadPiece,
     /// The current step of loading.

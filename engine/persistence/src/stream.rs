@@ -157,11 +157,17 @@ impl Stream {
 
     /// Closes and deletes the file.
     pub(crate) fn abort(self, outbox: &mut Outbox) {
+        let path = self.close(outbox);
+        outbox.remove(path);
+    }
+
+    /// Closes the file as it is; returns its path.
+    pub(crate) fn close(self, outbox: &mut Outbox) -> String {
         // The open may still be in flight, but the file must be closed only once.
         if !self.ended {
             outbox.close(self.file);
         }
-        outbox.remove(self.path);
+        self.path
     }
 
     fn ticket(&self, op: StreamOp) -> Ticket {

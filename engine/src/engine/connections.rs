@@ -133,7 +133,7 @@ impl Engine {
                 None => is_patient && session.out.waits_for().is_some(),
                 Some(Blocked::Keys(_) | Blocked::Script | Blocked::Wait { .. }) => false,
                 Some(Blocked::Pending(reason)) => match reason {
-                    Pending::Migrate | Pending::Reload | Pending::Save => true,
+                    Pending::Backup | Pending::Migrate | Pending::Reload | Pending::Save => true,
                     Pending::AclFile
                     | Pending::ConfigRewrite
                     | Pending::ConfigSet

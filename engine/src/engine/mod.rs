@@ -419,6 +419,7 @@ impl Engine {
         self.sync_file_step();
         self.obey_held_signal(now);
         self.shutdown_step(now);
+        self.advance_backup(now);
         loop {
             // First, so that a mark reaches the disk with the writes before it.
             self.update_group(now);

@@ -32,7 +32,10 @@ subject! {
         => Rule::range(1024, INT_MAX), [HIDDEN];
     forkless_infrastructure_enabled: bool = false, "forkless-infrastructure-enabled", [IMMUTABLE | UNLISTED];
     forkless_policy: ForklessPolicy = ForklessPolicy::RequireFork, "forkless-policy", [UNLISTED];
-    backupdirname: String = text("backupdir"), "backupdirname", [IMMUTABLE | UNLISTED];
+    /// The folder in `dir` to which `BACKUP` writes.
+    backupdirname: String = text("backupdir"), "backupdirname"
+        => MAY_BE_EMPTY.with_check(checks::backupdirname), [IMMUTABLE | UNLISTED];
+    /// Seconds after which a sealed backup is deleted; 0 for never.
     backup_sealed_ttl: u64 = 0, "backup-sealed-ttl" => LONG, [UNLISTED];
 
     ["Append-only file"]

@@ -55,6 +55,17 @@ pub(crate) fn appenddirname(text: &[u8]) -> Result<(), Reason> {
     }
 }
 
+/// `backupdirname`.
+pub(crate) fn backupdirname(text: &[u8]) -> Result<(), Reason> {
+    if text.is_empty() {
+        Err("backupdirname can't be empty".into())
+    } else if !is_base_name(text) || matches!(text, b"." | b"..") {
+        Err("backupdirname can't be a path, just a dirname".into())
+    } else {
+        Ok(())
+    }
+}
+
 /// `replica-announce-ip`: an address that others are told to connect to.
 pub(crate) fn announced_ip(text: &[u8]) -> Result<(), Reason> {
     match is_host(text) {

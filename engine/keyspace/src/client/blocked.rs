@@ -40,6 +40,8 @@ pub enum Blocked {
 pub enum Pending {
     /// ACL LOAD waits until the ACL file is read, ACL SAVE until it is in place.
     AclFile,
+    /// BACKUP waits for the disk.
+    Backup,
     /// A move of slots, a new epoch or a takeover needs other nodes.
     Cluster,
     /// CONFIG REWRITE waits until the new configuration file is in place.

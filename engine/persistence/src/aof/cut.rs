@@ -14,6 +14,7 @@ use reprise_base::face::{DiskRequest, Now};
 impl Persistence {
     /// The journal has dropped the keepalives after this offset.
     pub fn rewind(&mut self, offset: u64) {
+        self.backup.rewind(offset, &self.settings, &mut self.outbox);
         let aof = &mut self.aof;
         let may = aof.is_in_group && aof.is_at_rest();
         match may && aof.appender.as_mut().is_some_and(|it| it.rewind(offset)) {

@@ -354,6 +354,7 @@ impl World {
                 self.saves_aborted += 1;
             }
             Action::Recalled(..) => unreachable!("nothing is recalled here"),
+            Action::BackupAnswer(..) => unreachable!("no backup is ordered here"),
             Action::Exit => self.exited = true,
         }
     }

@@ -6,7 +6,7 @@ use crate::executor::table::{Command, commands};
 use crate::features::acl::commands as acl;
 use crate::features::config::commands as config;
 use crate::features::monitoring::commands::info;
-use crate::features::persistence::commands as persistence;
+use crate::features::persistence::commands::{self as persistence, backup};
 
 pub(super) static SERVER: &[Command] = &commands! {
     "acl" -2 [] [SLOW] [] [] Container => ACL
@@ -94,7 +94,26 @@ pub(super) static ACL: &[Command] = &commands! {
         => "6.0.0" "server" "O(1)" "Tells who this connection is." "";
 };
 
+static BACKUP: &[Command] = &commands! {
+    "backup|start" 2 [NO_ASYNC_LOADING ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(backup::start)
+        => "8.10.0" "server" "O(1)" "Begins a backup in `backupdirname`: a snapshot, and the writes that follow it." "";
+    "backup|seal" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(backup::seal)
+        => "8.10.0" "server" "O(1)" "Ends the backup with the writes so far, and replies when it is durable." "";
+    "backup|list" 2 [ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(backup::list)
+        => "8.10.0" "server" "O(1)" "Lists the backup's files that are complete." "";
+    "backup|status" 2 [ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(backup::status)
+        => "8.10.0" "server" "O(1)" "Shows the backup's state, error and times." "";
+    "backup|abort" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(backup::abort)
+        => "8.10.0" "server" "O(1)" "Gives up a backup that is not sealed, and deletes its files." "";
+    "backup|cleanup" 2 [ADMIN NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(backup::cleanup)
+        => "8.10.0" "server" "O(1)" "Deletes a sealed backup, or what a crash has left of one." "";
+    "backup|help" 2 [LOADING STALE] [SLOW] [] [] Server(backup::help)
+        => "8.10.0" "server" "O(1)" "Lists the subcommands of BACKUP." "";
+};
+
 pub(super) static PERSISTENCE: &[Command] = &commands! {
+    "backup" -2 [] [SLOW] [] [] Container => BACKUP
+        => "8.10.0" "server" "O(1)" "Holds the commands that write a backup of this server." "";
     "lastsave" 1 [LOADING STALE FAST] [ADMIN FAST DANGEROUS] [] ["nondeterministic_output"] Server(persistence::lastsave)
         => "1.0.0" "server" "O(1)" "Tells the Unix time of the last snapshot that reached the disk." "";
     "save" 1 [NO_ASYNC_LOADING ADMIN NOSCRIPT NO_MULTI] [ADMIN SLOW DANGEROUS] [] [] Server(persistence::save)

@@ -376,6 +376,7 @@ fn persistence(s: &Report<'_>, out: &mut Fields) {
         out.add("set_aside_last_file", name);
     }
     info_fields!(out;
+        "backup_in_progress": s.state.persistence.backup_is_in_progress();
         "aof_enabled": info.aof_enabled;
         "aof_rewrite_in_progress": info.aof_rewrite_in_progress;
         "aof_rewrite_scheduled": info.aof_rewrite_scheduled;

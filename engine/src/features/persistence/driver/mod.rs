@@ -1,6 +1,7 @@
 //! Connects persistence to the rest of the engine: performs its actions and passes events to it.
 
 pub(crate) mod applier;
+mod backup;
 mod go_back;
 mod history;
 pub(crate) mod key_delay;
@@ -86,6 +87,8 @@ pub(crate) fn settings(config: &Config, run_id: &[u8; 40]) -> Settings {
         aof_use_rdb_preamble: config.aof_use_rdb_preamble,
         aof_timestamps: config.aof_timestamp_enabled,
         aof_rewrite_incremental_fsync: config.aof_rewrite_incremental_fsync,
+        backup_dirname: config.backupdirname.clone(),
+        backup_ttl_s: config.backup_sealed_ttl,
         db_filename: config.dbfilename.clone(),
         rdb_save_incremental_fsync: config.rdb_save_incremental_fsync,
         rdb_checksum: config.rdbchecksum,
@@ -137,6 +140,7 @@ impl Engine {
         let state = &mut self.state;
         match action {
             Action::Disk(request) => self.disk(DiskOwner::Persistence, request),
+            Action::BackupAnswer(asker, refusal) => self.answer_backup(asker, refusal),
             Action::Log { level, text } => state.log(level, text),
             Action::Loaded if self.files.reload.is_some() => self.reloaded(),
             Action::Loaded => self.loaded(now),

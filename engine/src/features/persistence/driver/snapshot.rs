@@ -86,6 +86,8 @@ impl StepSize {
 /// Who reads the snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reader {
+    /// The base file of a backup.
+    Backup,
     /// The base file of a new append-only file.
     Base,
     /// A recorder, which asks for each step.
@@ -170,7 +172,9 @@ impl Engine {
         let would_be_torn = match reader {
             Reader::File | Reader::SetAside => suspended.is_half_done(),
             // These readers go on with a log, which may have something even of a script that only reads.
-            Reader::Base | Reader::Checkpoint | Reader::Replicas => suspended.owns_data(),
+            Reader::Backup | Reader::Base | Reader::Checkpoint | Reader::Replicas => {
+                suspended.owns_data()
+            }
         };
         !self.snapshot_under_way() && !would_be_torn && !self.lacks_data()
     }
@@ -198,7 +202,9 @@ impl Engine {
         let state = &mut self.state;
         state.stats.snapshots += 1;
         // The journal may have its first reader from here on, and this turn more changes.
-        let is_continued = state.replication.wants_journal() || state.config.appendonly;
+        let is_continued = state.replication.wants_journal()
+            || state.config.appendonly
+            || reader == Reader::Backup;
         if is_continued && !state.replication.following() && !state.is(Conditions::LOADING) {
             state.keyspace.effects.want(true);
         }
@@ -276,7 +282,7 @@ impl Engine {
             ctime_s: now.unix_us / 1_000_000,
             used_memory: state.keyspace.store.bytes() as u64,
             replication,
-            aof_base: reader == Reader::Base,
+            aof_base: matches!(reader, Reader::Backup | Reader::Base),
         });
         if let Some(stamp) = &stamp {
             encoder.aux(GROUP_AUX, stamp);
@@ -330,6 +336,7 @@ impl Engine {
         let state = &self.state;
         match self.snapshot_reader() {
             None => state.keyspace.store.walking(),
+            Some(Reader::Backup) => state.persistence.wants_backup_base(),
             Some(Reader::Base) => state.persistence.wants_base(),
             Some(Reader::Checkpoint) => false,
             Some(Reader::File) => state.persistence.wants_save(),
@@ -355,6 +362,7 @@ impl Engine {
         };
         let state = &mut self.state;
         match reader {
+            Reader::Backup => state.persistence.backup_base_chunk(bytes, done),
             Reader::Base => {
                 state.persistence.base_chunk(bytes);
                 if done {
@@ -412,7 +420,7 @@ impl Engine {
         if done {
             match job.reader {
                 Reader::Base => state.stats.aof_copied_bytes = job.copied_bytes,
-                Reader::Checkpoint | Reader::SetAside => {}
+                Reader::Backup | Reader::Checkpoint | Reader::SetAside => {}
                 Reader::File | Reader::Replicas => state.stats.rdb_copied_bytes = job.copied_bytes,
             }
             self.files.snapshot_job = None;
@@ -437,7 +445,7 @@ impl Engine {
     pub(crate) fn snapshot_is_diskless(&self) -> bool {
         matches!(
             self.snapshot_reader(),
-            Some(Reader::Replicas | Reader::Checkpoint | Reader::SetAside)
+            Some(Reader::Backup | Reader::Replicas | Reader::Checkpoint | Reader::SetAside)
         )
     }
 }

@@ -1,5 +1,6 @@
 //! Tests of snapshots and append-only files.
 
+mod backup;
 pub(crate) mod files;
 pub(crate) mod first_base;
 pub(crate) mod full_disk;

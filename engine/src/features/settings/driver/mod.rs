@@ -163,7 +163,7 @@ impl Engine {
             _ if self.state.group.settings.are_of_cluster => return None,
             Reader::Base => true,
             Reader::Checkpoint => return None,
-            Reader::File | Reader::SetAside => false,
+            Reader::Backup | Reader::File | Reader::SetAside => false,
             Reader::Replicas => self.state.replication.member_awaits_snapshot(),
         };
         let mut record = self.state.group.settings.whole();

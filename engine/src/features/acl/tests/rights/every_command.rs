@@ -20,7 +20,7 @@ const MANUAL: &str = include_str!("../../../../../../docs/reference/security.md"
 /// The user may do all with its keys of database 0, and with all of database 2. The other selectors must not open anything.
 const RULES: &str = "~app:* &* +@all db=0,2 '(~* +@all -@admin db=2)' '(~sec:* +ping)'";
 
-/// The commands that run the server, which the user does not get; also those of `CLUSTER` and `GROUP` in `@admin`.
+/// The commands that run the server, which the user does not get; also those of `BACKUP`, `CLUSTER` and `GROUP` in `@admin`.
 const OPERATORS_COMMANDS: &str = "acl|deluser acl|load acl|save acl|setuser bgrewriteaof bgsave client|kill client|pause \
     config|rewrite config|set failover ft.config module|load module|loadex module|unload pfselftest psync replconf \
     replicaof save shutdown slaveof sync";
@@ -94,7 +94,7 @@ fn is_for_operators(command: &Command) -> bool {
     OPERATORS_COMMANDS
         .split_whitespace()
         .any(|name| name == command.name)
-        || command.is(flag::ADMIN) && ["cluster", "group"].contains(&command.first_name())
+        || command.is(flag::ADMIN) && ["backup", "cluster", "group"].contains(&command.first_name())
 }
 
 /// Client 0 has all rights.

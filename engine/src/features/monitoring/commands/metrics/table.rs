@@ -250,6 +250,7 @@ pub static METRICS: &[(&str, &[Metric])] = &[
         plain("rdb_last_bgsave_time_sec", "rdb_last_bgsave_duration_sec", Gauge, "How long the last snapshot took; -1 if there was none."),
         plain("rdb_current_bgsave_time_sec", "rdb_current_bgsave_duration_sec", Gauge, "How long the current snapshot has taken; -1 if there is none."),
         plain("rdb_saves", "rdb_saves_total", Counter, "Snapshots since the start."),
+        plain("backup_in_progress", "backup_in_progress", Gauge, "1 from BACKUP START until the backup is sealed or has failed."),
         plain("set_aside_files", "set_aside_files", Gauge, "Files in which a replica has set its data aside, because its primary came with another history."),
         plain("rdb_last_cow_size", "rdb_last_cow_size_bytes", Gauge, "Keys and strings that were copied because they changed during the last snapshot."),
         plain("rdb_last_load_keys_expired", "rdb_last_load_expired_keys", Gauge, "Keys that the last load left out because they had expired."),

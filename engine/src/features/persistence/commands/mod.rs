@@ -1,5 +1,7 @@
 //! Commands on persistence, and SHUTDOWN. The engine does the work after the command.
 
+pub(crate) mod backup;
+
 use crate::client::{Pending, Until, alert};
 use crate::config::ShutdownFlags;
 use crate::data::error::{CommandError, Outcome};
