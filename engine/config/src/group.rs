@@ -88,6 +88,8 @@ impl Config {
             Some(
                 "a cluster needs no 'group-witness': its primaries are the witnesses of its shards",
             )
+        } else if !self.preload_file.is_empty() {
+            Some("a member of a group takes no 'preload-file': use GROUP RESTORE")
         } else if !self.appendonly {
             Some("a member of a group needs its append-only file: set 'appendonly yes'")
         } else {

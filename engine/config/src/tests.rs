@@ -401,6 +401,10 @@ fn tuning_of_newer_servers_is_reported_and_protection_is_never_ignored() {
     assert_eq!(show(&config, "priority-subnets"), "10.0.0.0/8 ::1");
     for line in [
         "repl-compression 23",
+        "backupdirname ..",
+        "preload-file /a.rdb",
+        "preload-file aof:/a/../b.aof",
+        "group a:1,b:1,c:1\npreload-file rdb:/a.rdb",
         "repl-throttling-enabled yes",
         "tls-expected-peer-name a",
     ] {

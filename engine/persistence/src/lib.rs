@@ -168,6 +168,8 @@ pub struct Settings {
     pub backup_ttl_s: u64,
     /// `dbfilename`.
     pub db_filename: String,
+    /// `preload-file`: `rdb:` or `aof:` and a path; or empty.
+    pub preload: String,
     /// `rdb-save-incremental-fsync`.
     pub rdb_save_incremental_fsync: bool,
     /// `rdbchecksum`.
@@ -206,6 +208,7 @@ impl Default for Settings {
             backup_dirname: "backupdir".into(),
             backup_ttl_s: 0,
             db_filename: DEFAULT_DB_FILENAME.into(),
+            preload: String::new(),
             rdb_save_incremental_fsync: true,
             rdb_checksum: true,
             any_rdb_version: false,

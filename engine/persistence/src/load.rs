@@ -26,6 +26,7 @@ mod backlog;
 mod choose;
 mod find;
 mod place;
+mod preload;
 mod read;
 mod refuse;
 mod tail;
@@ -45,6 +46,7 @@ use alloc::vec::Vec;
 use backlog::Collector;
 use choose::{Comparison, Survey};
 use place::Place;
+use preload::Preload;
 use reprise_base::data_type::Types;
 use reprise_base::face::{DiskErrorKind, DiskReply, DiskRequest, Now, OpenMode};
 use reprise_base::rdb::{Decoder, Decompressed, Event, Facts};
@@ -125,6 +127,7 @@ pub(super) struct Load {
     /// The file with the later data is loaded, and not simply the configured one.
     pub chooses: bool,
     comparison: Option<Comparison>,
+    preload: Option<Preload>,
     /// What an operator can do if the comparison fails.
     ways_on: String,
     /// With `appendonly no`: the lock on the append-only file was asked for.
@@ -208,6 +211,18 @@ struct File {
     kind: Kind,
 }
 
+impl File {
+    fn new(name: &str, path: String, kind: Kind) -> File {
+        File {
+            name: name.into(),
+            path,
+            len: 0,
+            full_len: None,
+            kind,
+        }
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
     /// The snapshot file, or the base of an append-only file.
@@ -287,6 +302,7 @@ impl Load {
             order: Order::default(),
             chooses: source == Source::Configured,
             comparison: None,
+            preload: None,
             ways_on: String::new(),
             has_claimed_log: false,
             log_is_in_use: false,
@@ -423,7 +439,10 @@ impl Load {
             self.facts.replication = history;
         }
         self.sizes = aof::Sizes::default();
-        self.drop_empty_increments();
+        match self.preload.take() {
+            Some(preload) => self.manifest = preload.own_manifest,
+            None => self.drop_empty_increments(),
+        }
         let sizes = &mut self.sizes;
         for file in &self.files {
             sizes.total += file.len;

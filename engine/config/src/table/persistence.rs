@@ -35,6 +35,9 @@ subject! {
     /// The folder in `dir` to which `BACKUP` writes.
     backupdirname: String = text("backupdir"), "backupdirname"
         => MAY_BE_EMPTY.with_check(checks::backupdirname), [IMMUTABLE | UNLISTED];
+    /// `rdb:` and the absolute path of a snapshot, or `aof:` and that of a manifest or a single log. It is loaded at every start
+    /// instead of the server's own files, and its data replaces theirs: remove the directive afterwards.
+    preload_file: String = text(""), "preload-file" => MAY_BE_EMPTY.with_check(checks::preload_file), [IMMUTABLE | UNLISTED];
     /// Seconds after which a sealed backup is deleted; 0 for never.
     backup_sealed_ttl: u64 = 0, "backup-sealed-ttl" => LONG, [UNLISTED];
 

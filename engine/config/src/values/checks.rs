@@ -66,6 +66,23 @@ pub(crate) fn backupdirname(text: &[u8]) -> Result<(), Reason> {
     }
 }
 
+/// `preload-file`.
+pub(crate) fn preload_file(text: &[u8]) -> Result<(), Reason> {
+    if text.is_empty() {
+        return Ok(());
+    }
+    let path = (text.strip_prefix(b"rdb:/").or(text.strip_prefix(b"aof:/")))
+        .ok_or("argument must be in the format '[aof|rdb]:[filename]'")?;
+    let mut parts = path.split(|byte| *byte == b'/');
+    if parts.clone().any(|part| matches!(part, b"" | b"." | b"..")) {
+        Err("preload-file path must be a normalized absolute file path".into())
+    } else if !parts.next_back().is_some_and(|name| name.contains(&b'.')) {
+        Err("preload-file must end with an extension".into())
+    } else {
+        Ok(())
+    }
+}
+
 /// `replica-announce-ip`: an address that others are told to connect to.
 pub(crate) fn announced_ip(text: &[u8]) -> Result<(), Reason> {
     match is_host(text) {

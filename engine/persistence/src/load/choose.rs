@@ -246,6 +246,9 @@ impl Load {
                 bytes,
             });
         }
+        if self.preloads(settings) {
+            return self.load_configured(settings, outbox);
+        }
         match (&survey.error, &survey.snapshot) {
             (Some(why), _) if has_log => {
                 let ways = ways_on(self.log_name(settings), settings);

@@ -20,7 +20,10 @@ impl Load {
     pub(super) fn lock(&mut self, settings: &Settings, outbox: &mut Outbox) {
         if settings.is_cache() && settings.db_filename.is_empty() {
             self.order.log_is_foreign = true;
-            return self.finish(outbox);
+            return match self.preloads(settings) {
+                true => self.begin_preload(settings, outbox),
+                false => self.finish(outbox),
+            };
         }
         if !self.append_only {
             return self.lock_snapshot(settings, outbox);
@@ -150,7 +153,8 @@ impl Load {
                 self.refuse_manifest(ManifestError { line: None, reason }, settings, outbox);
             }
             Err(error) => {
-                let path = settings.manifest_path();
+                let path =
+                    (self.preload.as_ref()).map_or(settings.manifest_path(), |it| it.path.clone());
                 let why = error.message;
                 let text = format!(
                     "Fatal error: can't open the AOF manifest file {path} for reading: {why}"
@@ -161,6 +165,9 @@ impl Load {
     }
 
     pub(super) fn manifest_known(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        if let Some(preload) = &self.preload {
+            return self.list_preloaded(&preload.path.clone(), outbox);
+        }
         match self.chooses {
             true => self.begin_survey(settings, outbox),
             false => self.load_configured(settings, outbox),
@@ -169,6 +176,9 @@ impl Load {
 
     /// Loads the append-only file if `self.append_only` is set, else the snapshot.
     pub(super) fn load_configured(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        if self.preloads(settings) {
+            return self.begin_preload(settings, outbox);
+        }
         if self.append_only {
             self.stage = Stage::OpenOldStyle;
             return self.open(&settings.append_filename, outbox);
@@ -181,20 +191,14 @@ impl Load {
         self.find_file(name, outbox);
     }
 
-    /// Loads a single file in `dir`.
-    fn find_file(&mut self, name: String, outbox: &mut Outbox) {
-        self.files = vec![File {
-            path: name.clone(),
-            name,
-            len: 0,
-            full_len: None,
-            kind: Kind::Base,
-        }];
+    /// Loads a single file.
+    pub(super) fn find_file(&mut self, name: String, outbox: &mut Outbox) {
+        self.files = vec![File::new(&name, name.clone(), Kind::Base)];
         self.ask_size(0, outbox);
     }
 
     /// Opens the file with this index, for its size.
-    fn ask_size(&mut self, index: usize, outbox: &mut Outbox) {
+    pub(super) fn ask_size(&mut self, index: usize, outbox: &mut Outbox) {
         self.stage = Stage::Size(index);
         self.open(&self.files[index].path, outbox);
     }
@@ -304,19 +308,22 @@ impl Load {
         }
     }
 
-    pub(super) fn list_files(&mut self, settings: &Settings, outbox: &mut Outbox) {
-        let file = |name: &String, kind| File {
-            name: name.clone(),
-            path: settings.aof_path(name),
-            len: 0,
-            full_len: None,
-            kind,
-        };
+    /// The files that the manifest lists, in order.
+    pub(super) fn listed_files(
+        &mut self,
+        file: impl Fn(&String, Kind) -> File,
+        outbox: &mut Outbox,
+    ) -> Vec<File> {
         self.drop_after_durable_end(outbox);
         let increment = |entry: &Entry| file(&entry.name, Kind::Increment(entry.seq));
         let base = self.manifest.base.iter().map(|e| file(&e.name, Kind::Base));
-        let increments = self.manifest.increments.iter().map(increment);
-        let mut files: Vec<File> = base.chain(increments).collect();
+        base.chain(self.manifest.increments.iter().map(increment))
+            .collect()
+    }
+
+    pub(super) fn list_files(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        let file = |name: &String, kind| File::new(name, settings.aof_path(name), kind);
+        let mut files = self.listed_files(file, outbox);
         files.extend(
             (self.unlisted_increments(settings).iter()).map(|name| file(name, Kind::Unlisted)),
         );
@@ -405,6 +412,7 @@ impl Load {
             Err(error)
                 if !self.append_only
                     && self.source != Source::Snapshot
+                    && self.preload.is_none()
                     && (error.kind == DiskErrorKind::NotFound
                         || error.kind == DiskErrorKind::Denied && self.dir_is_forbidden) =>
             {
@@ -455,7 +463,7 @@ impl Load {
             return self.refuse([text], outbox);
         }
         self.files.retain(|file| file.kind != Kind::Unlisted);
-        if self.snapshot_fallback {
+        if self.snapshot_fallback && self.preload.is_none() {
             outbox.notice(format!(
                 "{}: it will begin with the data of {}",
                 match self.manifest.is_empty() {

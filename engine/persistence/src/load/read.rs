@@ -501,6 +501,13 @@ impl Load {
     fn truncate(&mut self, valid: u64, allowed_by: &'static str, outbox: &mut Outbox) {
         let this = &self.files[self.current];
         let (name, path) = (&this.name, this.path.clone());
+        if self.preload.is_some() {
+            let text = format!(
+                "{path} is incomplete or damaged at offset {valid}, and preload-file changes no file. Copy it again, or \
+                 repair it with reprise-check-aof --fix"
+            );
+            return self.refuse([text], outbox);
+        }
         outbox.warn(format!(
             "!!! Truncating the AOF {name} at offset {valid} !!!"
         ));

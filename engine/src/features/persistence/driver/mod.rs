@@ -90,6 +90,7 @@ pub(crate) fn settings(config: &Config, run_id: &[u8; 40]) -> Settings {
         backup_dirname: config.backupdirname.clone(),
         backup_ttl_s: config.backup_sealed_ttl,
         db_filename: config.dbfilename.clone(),
+        preload: config.preload_file.clone(),
         rdb_save_incremental_fsync: config.rdb_save_incremental_fsync,
         rdb_checksum: config.rdbchecksum,
         any_rdb_version: config.rdb_version_check == VersionCheck::Relaxed,

@@ -5,5 +5,6 @@ pub(crate) mod files;
 pub(crate) mod first_base;
 pub(crate) mod full_disk;
 pub(crate) mod loading;
+mod preload;
 pub(crate) mod saves;
 pub(crate) mod snapshots;
