@@ -37,10 +37,13 @@
 //! | UPDATE 7 | config epoch 8, name 40, slots 2048 |
 //! | MODULE 9 | module 8, length 4, type 1, payload |
 //!
+//! Valkey 9.2 refuses a vote with type 11, but only towards nodes whose flags ask for that; ours do not.
+//!
 //! A gossip entry: name 40, ping sent and pong received 4 each (Unix seconds), address 46, port 2, bus port 2, flags
 //! 2, plain-text port 2, zero 2. An extension: its length 4 (including this head, a multiple of 8), type 2, zero 2,
 //! data. Redis 7.0 has one type, HOSTNAME (0); 7.2 adds a human name (1), FORGOTTEN_NODE (2) and SHARDID (3), and
-//! Valkey where clients reach the sender: IPv4 (4), IPv6 (5), port (6), TLS port (7). Between nodes of Reprise there are
+//! Valkey where clients reach the sender: IPv4 (4), IPv6 (5), port (6), TLS port (7), and its priority as a replica (9).
+//! Between nodes of Reprise there are
 //! AWAITS_OUTCOME (0x5200) and GROUP_SHARDS (0x5201), without data; CHALLENGE (0x5202) with 32 bytes, and PROOFS (0x5203)
 //! with up to 8 times 32. Unknown types are skipped.
 //!
@@ -347,6 +350,8 @@ pub enum Extension<'a> {
     ClientPort(u16),
     /// The sender's port for clients that use TLS (Valkey 9).
     ClientTlsPort(u16),
+    /// The sender's `cluster-replica-priority`, unless that is 0 (Valkey 9.2).
+    ReplicaPriority(u32),
     /// A random number that the receiver's proofs must cover.
     Challenge(Token),
     /// Proofs that the sender knows passwords.

@@ -16,6 +16,7 @@ use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::cmp::Ordering;
 use reprise_base::{ConnId, LogLevel, Now};
 
 /// Every candidate waits this long: a little longer than a lease outlasts the node timeout.
@@ -328,11 +329,15 @@ impl Cluster {
             .any(|node| node.repl_offset > mine && !node.failed() && !is_excluded(node))
     }
 
-    /// The number of other replicas with newer data.
+    /// The number of other replicas with newer data, or with the same and a better priority.
     fn rank(&self) -> u64 {
         let (mine, id) = (self.my_offset(), self.my_id());
         let first_in_turn = |node: &super::node::Node| {
-            self.election.takes_turns && node.repl_offset == mine && node.id < id && !node.failed()
+            let is_first = match node.replica_priority.cmp(&self.settings.replica_priority) {
+                Ordering::Equal => self.election.takes_turns && node.id < id,
+                order => order.is_lt(),
+            };
+            is_first && node.repl_offset == mine && !node.failed()
         };
         self.siblings()
             .filter(|node| !is_excluded(node))
@@ -591,13 +596,11 @@ impl Cluster {
                 ));
             }
         }
-        if request.offset == 0 && !forced {
-            if let Some(better) = self.better_replica(candidate, key) {
-                return Some(format!("it has no data, but replica {better} has"));
-            }
-            if self.settings.no_empty_promotion {
-                return Some("it has no data".into());
-            }
+        if request.offset == 0
+            && !forced
+            && let Some(better) = self.better_replica(candidate, key)
+        {
+            return Some(format!("it has no data, but replica {better} has"));
         }
         self.newer_claim(candidate, request)
     }

@@ -310,6 +310,9 @@ impl Cluster {
             extensions.push(Extension::HumanName(&me.human_name));
         }
         extensions.extend(me.for_clients.extensions());
+        if me.replica_priority != 0 {
+            extensions.push(Extension::ReplicaPriority(me.replica_priority));
+        }
         extensions.extend(shard);
         extensions.extend(credentials);
         extensions.extend(self.group_extension(to));
@@ -486,12 +489,13 @@ impl Cluster {
     ) {
         self.note_awaiting(sender, extensions.contains(&Extension::AWAITS_OUTCOME));
         self.note_group_shards(sender, extensions);
-        let (mut hostname, mut human_name) = ("", "");
+        let (mut hostname, mut human_name, mut replica_priority) = ("", "", 0);
         let mut for_clients = ClientAddress::default();
         for extension in extensions {
             match extension {
                 Extension::Hostname(name) => hostname = name,
                 Extension::HumanName(name) => human_name = name,
+                Extension::ReplicaPriority(priority) => replica_priority = *priority,
                 Extension::Shard(shard) => self.on_shard_name(sender, *shard),
                 Extension::Forgotten { node, ttl_s } => {
                     self.on_forgotten_node(now, sender, node, *ttl_s)
@@ -503,7 +507,7 @@ impl Cluster {
         let Some(node) = self.nodes.get_mut(sender) else {
             return;
         };
-        node.for_clients = for_clients;
+        (node.for_clients, node.replica_priority) = (for_clients, replica_priority);
         if node.human_name != human_name {
             node.human_name = String::from(human_name);
         }

@@ -395,6 +395,7 @@ impl Cluster {
         me.hostname = settings.announce_hostname;
         me.human_name = settings.announce_human_nodename;
         me.for_clients = settings.announce_client;
+        me.replica_priority = settings.replica_priority;
         me.says.get_or_insert(says);
         if before
             != (

@@ -236,6 +236,8 @@ pub struct Node {
     pub orphaned_since: Option<u64>,
     /// The node's replication offset, as last announced.
     pub repl_offset: u64,
+    /// Among replicas with equal offsets, the one with the lowest stands first.
+    pub(crate) replica_priority: u32,
     /// The node's address; empty if unknown.
     pub ip: String,
     /// The node's announced host name; empty if it has none.
@@ -287,6 +289,7 @@ impl Node {
             voted: None,
             orphaned_since: None,
             repl_offset: 0,
+            replica_priority: 0,
             ip: String::new(),
             hostname: String::new(),
             human_name: String::new(),

@@ -59,6 +59,8 @@ pub struct Settings {
     pub repl_ping_period_ms: u64,
     /// `replica-no-failover`.
     pub replica_no_failover: bool,
+    /// `replica-priority`.
+    pub replica_priority: u32,
     /// `migration-barrier`.
     pub migration_barrier: usize,
     /// `allow-replica-migration`.
@@ -69,7 +71,7 @@ pub struct Settings {
     pub allow_reads_when_down: bool,
     /// `allow-pubsubshard-when-down`.
     pub allow_pubsubshard_when_down: bool,
-    /// Not in Redis: a replica without data is never elected, except in a manual failover.
+    /// `replica-no-failover if-empty`: at offset 0 this replica stands only in a manual failover.
     pub no_empty_promotion: bool,
     /// `rebalance` is on.
     pub balances: bool,
@@ -105,6 +107,7 @@ impl Default for Settings {
             replica_validity_factor: 10,
             repl_ping_period_ms: 10_000,
             replica_no_failover: false,
+            replica_priority: 0,
             migration_barrier: 1,
             allow_replica_migration: true,
             require_full_coverage: true,

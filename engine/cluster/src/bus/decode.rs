@@ -275,6 +275,7 @@ fn extension(number: u16, data: &[u8]) -> Extension<'_> {
             .map_or(other, Extension::ClientIpv6),
         6 if data.len() >= 2 => Extension::ClientPort(u16_at(data, 0)),
         7 if data.len() >= 2 => Extension::ClientTlsPort(u16_at(data, 0)),
+        9 if data.len() >= 4 => Extension::ReplicaPriority(u32_at(data, 0)),
         CHALLENGE => data.try_into().map_or(other, Extension::Challenge),
         PROOFS => match data.as_chunks() {
             (proofs, []) if proofs.len() <= MAX_PROOFS => Extension::Proofs(proofs.to_vec()),

@@ -122,6 +122,10 @@ fn put_extension(out: &mut Vec<u8>, extension: &Extension<'_>) {
             put32(out, (6 + u32::from(tls)) << 16);
             put16(out, *port);
         }
+        Extension::ReplicaPriority(priority) => {
+            put32(out, 9 << 16);
+            put32(out, *priority);
+        }
         Extension::Forgotten { node, ttl_s } => {
             put32(out, 2 << 16);
             out.extend_from_slice(node.as_bytes());

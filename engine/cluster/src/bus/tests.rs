@@ -174,7 +174,7 @@ proptest! {
         extensions.extend(shard.map(Extension::Shard));
         if numbers.0 % 2 == 1 {
             extensions.extend([Extension::ClientIpv4("10.9.8.7"), Extension::ClientIpv6("2001:db8::1")]);
-            extensions.extend([Extension::ClientPort(numbers.0), Extension::ClientTlsPort(numbers.1)]);
+            extensions.extend([Extension::ClientPort(numbers.0), Extension::ClientTlsPort(numbers.1), Extension::ReplicaPriority(numbers.0.into())]);
             let proofs = vec![[numbers.1 as u8; 32]; usize::from(numbers.2) % (MAX_PROOFS + 1)];
             extensions.extend([Extension::Challenge([numbers.0 as u8; 32]), Extension::Proofs(proofs)]);
         }

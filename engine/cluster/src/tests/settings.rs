@@ -41,6 +41,21 @@ fn replica_no_failover_allows_only_manual_failovers() {
 }
 
 #[test]
+fn of_replicas_with_equal_data_the_lowest_priority_takes_over() {
+    // (The first primary has the replicas 3 and 6.)
+    for (first, second) in [(3, 6), (6, 3)] {
+        let mut world = World::new(7, 92);
+        world.create(3);
+        change_settings(&mut world, first, |s| s.replica_priority = 1);
+        change_settings(&mut world, second, |s| s.replica_priority = 2);
+        world.run(2 * TIMEOUT);
+        world.crash(0);
+        world.until(8 * TIMEOUT, "it takes over", |w| w.writable(first, 0));
+        assert!(world.logged(second, "#1"));
+    }
+}
+
+#[test]
 fn replica_migration_respects_its_switch_and_barrier() {
     // (The first primary has two replicas, 3 and 6; the second one loses its only replica.)
     for off in [true, false] {

@@ -16,8 +16,12 @@ subject! {
     /// `repl-ping-replica-period`. With 0 it always stands.
     cluster_replica_validity_factor: u32 = 10, "cluster-replica-validity-factor" / "cluster-slave-validity-factor"
         => COUNT;
-    /// Whether this replica stays out of automatic failovers. `CLUSTER FAILOVER` still promotes it.
-    cluster_replica_no_failover: bool = false, "cluster-replica-no-failover" / "cluster-slave-no-failover";
+    /// Whether this replica stays out of automatic failovers; with `if-empty`, while its replication offset is 0.
+    /// `CLUSTER FAILOVER` still promotes it.
+    cluster_replica_no_failover: ClusterReplicaNoFailover = ClusterReplicaNoFailover::No,
+        "cluster-replica-no-failover" / "cluster-slave-no-failover";
+    /// Of replicas with the same data, the one with the lowest number stands for election first. Not with `group-shards`.
+    cluster_replica_priority: u32 = 0, "cluster-replica-priority" => COUNT, [UNLISTED];
     /// A replica moves to a primary without replicas only if its own primary keeps this many others.
     cluster_migration_barrier: u32 = 1, "cluster-migration-barrier" => COUNT;
     /// Whether nodes change their shard by themselves: spare replicas, and a shard that has lost its last slot.

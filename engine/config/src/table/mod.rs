@@ -18,10 +18,10 @@ use crate::sentinel_lines::SentinelLine;
 use crate::values::checks;
 use crate::values::choices::{
     AclPubsubDefault, AppendFsync, ClusterConfigSaveBehavior, ClusterPreferredEndpointType,
-    ClusterRebalance, ForklessPolicy, LibmrProtocol, LogFormat, LogLevel, LogTimestampFormat,
-    MemcachedProtocol, OomScoreAdj, PropagationErrorBehavior, ProtectedAction, ReplDisklessLoad,
-    SanitizeDumpPayload, SearchOomPolicy, SearchTimeoutPolicy, Supervised, SyslogFacility,
-    TlsAuthClients, TlsAuthClientsUser, VersionCheck,
+    ClusterRebalance, ClusterReplicaNoFailover, ForklessPolicy, LibmrProtocol, LogFormat, LogLevel,
+    LogTimestampFormat, MemcachedProtocol, OomScoreAdj, PropagationErrorBehavior, ProtectedAction,
+    ReplDisklessLoad, SanitizeDumpPayload, SearchOomPolicy, SearchTimeoutPolicy, Supervised,
+    SyslogFacility, TlsAuthClients, TlsAuthClientsUser, VersionCheck,
 };
 use crate::values::data_types::{chunk_size, scorer};
 use crate::values::endpoint::GroupAddresses;

@@ -75,6 +75,9 @@ choices! {
     /// What the shards of a cluster are to have equal amounts of.
     ClusterRebalance { No = "no", Slots = "slots", Memory = "memory", Load = "load", }
 
+    /// Whether a replica stays out of automatic failovers.
+    ClusterReplicaNoFailover { Yes = "yes", No = "no", IfEmpty = "if-empty", }
+
     /// What a failed save of nodes.conf means.
     ClusterConfigSaveBehavior {
         /// Everything that depends on it waits until it succeeds.

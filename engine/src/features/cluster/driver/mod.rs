@@ -68,13 +68,16 @@ pub(crate) fn settings(config: &Config) -> Settings {
         link_sendbuf_limit: config.cluster_link_sendbuf_limit,
         replica_validity_factor: u64::from(config.cluster_replica_validity_factor),
         repl_ping_period_ms: u64::from(config.repl_ping_replica_period) * 1000,
-        replica_no_failover: config.cluster_replica_no_failover,
+        replica_no_failover: config.cluster_replica_no_failover
+            == config::ClusterReplicaNoFailover::Yes,
+        replica_priority: config.cluster_replica_priority,
         migration_barrier: config.cluster_migration_barrier as usize,
         allow_replica_migration: config.cluster_allow_replica_migration,
         require_full_coverage: config.cluster_require_full_coverage,
         allow_reads_when_down: config.cluster_allow_reads_when_down,
         allow_pubsubshard_when_down: config.cluster_allow_pubsubshard_when_down,
-        no_empty_promotion: false,
+        no_empty_promotion: config.cluster_replica_no_failover
+            == config::ClusterReplicaNoFailover::IfEmpty,
         balances: config.cluster_rebalance != config::ClusterRebalance::No,
         seeds: config.cluster_seeds.bus_addresses(),
     }
