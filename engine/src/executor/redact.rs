@@ -30,7 +30,7 @@ pub(crate) fn redacted<'a>(command: &Command, words: &[&'a [u8]]) -> Vec<&'a [u8
         }
         "group|prove" | "cluster|users" => shown[2..].fill(b"(redacted)"),
         "replconf" if record::text_of(words).is_some() => shown[4..].fill(b"(redacted)"),
-        "hello" => secrets_after(&mut shown, 2, "auth", 2),
+        "cluster|migrateslots" | "hello" => secrets_after(&mut shown, 2, "auth", 2),
         "migrate" => {
             secrets_after(&mut shown, 6, "auth", 1);
             secrets_after(&mut shown, 6, "auth2", 2);

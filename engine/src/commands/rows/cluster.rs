@@ -105,7 +105,7 @@ static CLUSTER: &[Command] = &commands! {
         "<filter: slotsrange@[SLOTSRANGE start-slot end-slot] | orderby@[ORDERBY metric=string [LIMIT limit] [order: ASC | DESC]]>";
     "cluster|migrateslots" -4 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT ALL_DBS] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::migrateslots)
         => "9.0.0" "cluster" "O(N) with N slots in the ranges." "Begins to move slots, with their keys, to other nodes."
-        "<migration: SLOTSRANGE <range: start-slot end-slot> [range ...] NODE node-id> [migration ...]";
+        "<migration: SLOTSRANGE <range: start-slot end-slot> [range ...] NODE node-id [auth: AUTH username password]> [migration ...]";
     "cluster|getslotmigrations" 2 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output"] Server(cluster_moves::getslotmigrations)
         => "9.0.0" "cluster" "O(N) with N migrations." "Lists the migrations of slots that run, and the last ones that have ended." "";
     "cluster|cancelslotmigrations" 2 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT ALL_DBS] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::cancelslotmigrations)

@@ -35,7 +35,7 @@ impl ByKeys {
         left.reverse();
         let mut by_keys = ByKeys {
             source: cx.call(source),
-            target: cx.call(target.clone()),
+            target: cx.call_target(target.clone(), order.id),
             target_address: target,
             left,
             open: Vec::new(),
@@ -105,7 +105,7 @@ impl ByKeys {
                 self.for_each_slot(cx, Round::Listing, b"GETKEYSINSLOT", &[KEYS_AT_ONCE]);
             }
             Round::Listing => {
-                self.move_keys(cx, &replies);
+                self.move_keys(cx, order, &replies);
                 if self.expected == 0 {
                     self.set_slots(cx, Round::TellingTarget, b"NODE", target);
                 }
@@ -147,7 +147,7 @@ impl ByKeys {
     }
 
     /// Sends a MIGRATE for each list that has keys.
-    fn move_keys(&mut self, cx: &mut Context<'_>, lists: &[Bytes]) {
+    fn move_keys(&mut self, cx: &mut Context<'_>, order: &Order, lists: &[Bytes]) {
         let (host, port) = (
             self.target_address.host.as_bytes(),
             self.target_address.port.to_string(),
@@ -162,8 +162,9 @@ impl ByKeys {
             timeout.as_bytes(),
             b"REPLACE",
         ]);
-        match (cx.config.user_for_peers(), cx.config.password_for_peers()) {
-            (_, []) => {}
+        let of_nodes = (cx.config.user_for_peers(), cx.config.password_for_peers());
+        match (order.login.as_ref()).map_or(of_nodes, |[user, password]| (user, password)) {
+            (_, []) if order.login.is_none() => {}
             ([], password) => words.extend([b"AUTH", password]),
             (user, password) => words.extend([b"AUTH2", user, password]),
         }

@@ -4,6 +4,7 @@ use alloc::format;
 use alloc::string::String;
 
 use super::state::Moves;
+use super::state::move_orders::Login;
 use super::state::move_orders::Order;
 use super::state::move_reports::Progress;
 use crate::cluster::Cluster;
@@ -83,6 +84,21 @@ impl Context<'_> {
     /// Opens a connection to a node of our cluster.
     pub(super) fn call(&mut self, peer: Peer) -> ConnId {
         self.calls.open(peer, Greeting::of_node(self.config))
+    }
+
+    /// Opens a connection to the target of a migration, as the user that its order names, if any.
+    pub(super) fn call_target(&mut self, peer: Peer, migration: NodeId) -> ConnId {
+        let Some([user, password]) = self.login_for(migration) else {
+            return self.call(peer);
+        };
+        let mut greeting = Greeting::default();
+        greeting.demand(&[b"AUTH", user, password]);
+        self.calls.open(peer, greeting)
+    }
+
+    /// It is in no file, so after a restart there is none.
+    pub(super) fn login_for(&self, migration: NodeId) -> Option<&Login> {
+        self.moves.reports.get(migration)?.order.login.as_ref()
     }
 
     /// See [`reply_timeout_us`].

@@ -40,7 +40,7 @@ const WINDOW: usize = 2;
 impl Export {
     pub(super) fn begin(cx: &mut Context<'_>, now: Now, order: &Order, target: Peer) -> Export {
         let mut export = Export {
-            call: cx.call(target),
+            call: cx.call_target(target, order.id),
             phase: Phase::Beginning,
             unanswered: VecDeque::new(),
             heard_us: now.mono_us,

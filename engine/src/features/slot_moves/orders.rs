@@ -9,7 +9,7 @@ use alloc::format;
 use super::context::Context;
 use super::jobs::{begin, start};
 use super::reports;
-use super::state::move_orders::{Order, Series, State};
+use super::state::move_orders::{Login, Order, Series, State};
 use super::state::move_reports::Report;
 use crate::cluster::node::NodeId;
 use crate::cluster::series;
@@ -23,6 +23,7 @@ pub(crate) fn order(
     slots: SlotSet,
     source: NodeId,
     target: NodeId,
+    login: Option<Login>,
 ) -> NodeId {
     let remembered = cx.cluster.ledger().records().len() + cx.moves.jobs.len();
     let orders = &mut cx.moves.orders;
@@ -31,6 +32,7 @@ pub(crate) fn order(
         slots,
         source,
         target,
+        login,
     };
     let waits = orders.append(&mut order);
     if !waits && remembered >= cx.config.cluster_slot_migration_series_after as usize {

@@ -327,7 +327,7 @@ impl Rebalancer {
         announce(cx, text);
         self.next_us = now.mono_us + u64::from(next.slots.len()) * SECOND_US / rate;
         self.earlier = None;
-        Activity::Moving(order(cx, now, next.slots, source, target))
+        Activity::Moving(order(cx, now, next.slots, source, target, None))
     }
 }
 

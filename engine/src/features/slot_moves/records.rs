@@ -203,7 +203,7 @@ impl Watch {
                 ASK_AGAIN_US
             };
             if waited_us >= pause_us {
-                let (call, slots) = (cx.call(peer), slots.text());
+                let (call, slots) = (cx.call_target(peer, record.id), slots.text());
                 let words: [&[u8]; 5] = [
                     b"CLUSTER",
                     b"TRANSFER",

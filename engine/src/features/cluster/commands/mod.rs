@@ -760,7 +760,7 @@ const HELP: &[&str] = &[
     "    Return how many keys this shard's slots have, and what they use.",
     "FLUSHSLOT <slot> [ASYNC|SYNC]",
     "    Delete the keys of a slot.",
-    "MIGRATESLOTS SLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...] NODE <node-id> [SLOTSRANGE ...]",
+    "MIGRATESLOTS SLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...] NODE <node-id> [AUTH <user> <password>] [SLOTSRANGE ...]",
     "    Move slots of this node, with their keys, to other nodes.",
     "GETSLOTMIGRATIONS",
     "    Return the migrations that run, and the last ones that have ended.",

@@ -121,7 +121,7 @@ fn check_export(
     }
 }
 
-/// `CLUSTER MIGRATESLOTS SLOTSRANGE start end [start end …] NODE node [SLOTSRANGE …]`.
+/// `CLUSTER MIGRATESLOTS SLOTSRANGE start end [start end …] NODE node [AUTH user password] [SLOTSRANGE …]`.
 /// <https://valkey.io/commands/cluster-migrateslots/>
 pub(crate) fn migrateslots(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let source = cluster(s)?.nodes().me().id;
@@ -137,15 +137,29 @@ pub(crate) fn migrateslots(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             [word, name, more @ ..] if is(word, "node") && !slots.is_empty() => (name, more),
             _ => return Err(CommandError::SYNTAX),
         };
+        let login;
+        (login, rest) = match rest {
+            [word, user, password, more @ ..] if is(word, "auth") => {
+                (Some([user.to_vec(), password.to_vec()]), more)
+            }
+            _ => (None, rest),
+        };
         let target = check_export(s.state.in_cluster(), &s.state.moves, &slots, name)?;
         if all.overlaps(&slots) {
             return Err(CommandError::fixed("ERR Slot ranges in migrations overlap"));
         }
         all.unite(&slots);
-        wanted.push((slots, target));
+        wanted.push((slots, target, login));
     }
-    for (slots, target) in wanted {
-        slot_moves::order(&mut Context::of(s.state), s.now, slots, source, target);
+    for (slots, target, login) in wanted {
+        slot_moves::order(
+            &mut Context::of(s.state),
+            s.now,
+            slots,
+            source,
+            target,
+            login,
+        );
     }
     s.session.out.ok();
     Ok(())
@@ -389,7 +403,14 @@ fn begin_import(s: &mut Server<'_>, target: NodeId, words: &[&[u8]]) -> Outcome 
     if let Some(slot) = s.state.moves.reports.first_moving(&slots) {
         return Err(error(format!("overlapping import exists for slot {slot}")));
     }
-    let id = slot_moves::order(&mut Context::of(s.state), s.now, slots, source, target);
+    let id = slot_moves::order(
+        &mut Context::of(s.state),
+        s.now,
+        slots,
+        source,
+        target,
+        None,
+    );
     s.session.out.bulk(id.as_bytes());
     Ok(())
 }
@@ -457,6 +478,7 @@ pub(crate) fn transfer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
                     slots,
                     source,
                     target,
+                    login: None,
                 },
             )
         }
@@ -495,6 +517,7 @@ pub(crate) fn peer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
                     slots,
                     source,
                     target,
+                    login: None,
                 },
                 caller,
             );

@@ -80,6 +80,9 @@ impl Orders {
     }
 }
 
+/// A user and its password.
+pub(crate) type Login = [Vec<u8>; 2];
+
 /// What is to move.
 #[derive(Clone, Debug)]
 pub(crate) struct Order {
@@ -87,4 +90,6 @@ pub(crate) struct Order {
     pub slots: SlotSet,
     pub source: NodeId,
     pub target: NodeId,
+    /// The user and password for the target, instead of `masteruser` and `masterauth`.
+    pub login: Option<Login>,
 }

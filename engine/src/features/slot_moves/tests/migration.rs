@@ -644,3 +644,14 @@ fn keys_are_deleted_only_after_acknowledgement() {
         assert_eq!(node.run("MSET a 3 b 3"), "+OK", "{replies:?}");
     }
 }
+
+#[test]
+fn the_source_logs_in_as_its_order_says_and_logs_no_password() {
+    let mut node = node(true, "slowlog-log-slower-than 0");
+    let order = format!("CLUSTER MIGRATESLOTS SLOTSRANGE 1 1 NODE {OTHER} AUTH mover");
+    assert_eq!(node.run(&order), "-ERR syntax error");
+    assert_eq!(node.run(&format!("{order} hush")), "+OK");
+    node.called_with("AUTH\r\n$5\r\nmover\r\n$4\r\nhush\r\n");
+    assert!(!node.run("SLOWLOG GET").contains("hush"));
+    assert_eq!(node.logged("hush"), 0);
+}
