@@ -61,6 +61,9 @@ pub fn setbit(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     let key = d.first_key(args[1]);
     let found = d.lookup_write(key);
+    if roaring::is_default(d) && roaring::prepare_conversion(d, key) {
+        return Ok(());
+    }
     if let Some(place) = roaring::target(d, key, found)? {
         return roaring::setbit(d, key, place, offset, on);
     }
@@ -532,6 +535,9 @@ fn execute_subcommands(d: &mut Data<'_>, args: &[&[u8]], read_only: bool) -> Out
     }
     let key = d.first_key(args[1]);
     let found = d.lookup_write(key);
+    if roaring::is_default(d) && roaring::prepare_conversion(d, key) {
+        return Ok(());
+    }
     if let Some(place) = roaring::target(d, key, found)? {
         return roaring::bitfield(d, (key, place), &steps, last / 8 + 1);
     }

@@ -442,6 +442,18 @@ pub(crate) fn prepare_string(
     slower: usize,
     make: impl AsyncFnOnce(&[&[u8]], &mut Pace) -> Vec<u8> + 'static,
 ) -> bool {
+    prepare_from_strings(d, keys, slower, async |sources, pace| {
+        OwnedValue::Bytes(make(sources, pace).await)
+    })
+}
+
+/// Like [`prepare_string`], for a value of any type.
+pub(crate) fn prepare_from_strings(
+    d: &mut Data<'_>,
+    keys: &[&[u8]],
+    slower: usize,
+    make: impl AsyncFnOnce(&[&[u8]], &mut Pace) -> OwnedValue + 'static,
+) -> bool {
     let units = d.write_units();
     let bytes = |key: &&[u8]| {
         d.keyspace
@@ -469,8 +481,8 @@ pub(crate) fn prepare_string(
                 _ => &[],
             })
             .collect();
-        let text = make(&sources, &mut Pace::of_long_work(units)).await;
-        Ok(Product::Value(OwnedValue::Bytes(text)))
+        let value = make(&sources, &mut Pace::of_long_work(units)).await;
+        Ok(Product::Value(value))
     });
     d.keyspace.long.begun = Some(Work::Build(views, task));
     true
@@ -478,10 +490,18 @@ pub(crate) fn prepare_string(
 
 /// The result of [`prepare_string`], if the keys still have the strings that it was made from.
 pub(crate) fn prepared_string(d: &mut Data<'_>, keys: &[&[u8]]) -> Option<Vec<u8>> {
+    match prepared_from_strings(d, keys)? {
+        OwnedValue::Bytes(bytes) => Some(bytes),
+        _ => None,
+    }
+}
+
+/// The same for [`prepare_from_strings`].
+pub(crate) fn prepared_from_strings(d: &mut Data<'_>, keys: &[&[u8]]) -> Option<OwnedValue> {
     let current = is_prepared(d).then(|| strings_of(d, keys))??;
     let current: Vec<_> = current.iter().map(Option::as_ref).collect();
     match (d.keyspace.long.prepared).take_if(|(views, _)| views.show(&current))? {
-        (_, Ok(Product::Value(OwnedValue::Bytes(bytes)))) => Some(bytes),
+        (_, Ok(Product::Value(value))) => Some(value),
         _ => None,
     }
 }

@@ -7,12 +7,12 @@ use super::value::{Bitmap, WINDOW_BYTES};
 use crate::config::NotifyEvents;
 use crate::data::bitmap::{Bits, Subcommand, counted_range, reply_fields};
 use crate::data::collection;
-use crate::data::context::{Data, Overdue, Text};
+use crate::data::context::{Data, Overdue};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::long::{self, Views};
-use crate::data::pace::LOOKUP;
+use crate::data::pace::{LOOKUP, Pace, at_once};
 use crate::data::string::integer;
-use crate::store::{Collection, Deadline, Key, Place, Value};
+use crate::store::{Collection, Deadline, Key, OwnedValue, Place, Value};
 use crate::value::bitmap;
 
 /// Whether this command is to make a bitmap where it would make a string. Replicas and files are told by the journal.
@@ -44,15 +44,27 @@ pub(crate) fn target(
     Ok(d.keyspace.store.find(d.db, key))
 }
 
+/// Whether the conversion of a long string has begun in steps. The handler must then return, and is called again.
+pub(crate) fn prepare_conversion(d: &mut Data<'_>, key: Key<'_>) -> bool {
+    long::prepare_from_strings(
+        d,
+        &[key.bytes],
+        Bitmap::SLOWER_THAN_COPY,
+        async |texts, pace| Bitmap::of_string(texts[0], pace).await.into_object().into(),
+    )
+}
+
 /// Turns a string into a bitmap, or makes an empty one.
 fn convert(d: &mut Data<'_>, key: Key<'_>, found: Option<Place>) -> Outcome {
     let Some(place) = found else {
         collection::put(d, key, Bitmap::default());
         return Ok(());
     };
-    let text: Text<'_> = d.string(place)?;
-    d.check_growth(text.len())?;
-    let value = Value::Object(Bitmap::of_string(&text).into_object());
+    d.check_growth(d.string(place)?.len())?;
+    let value = Value::Object(match long::prepared_from_strings(d, &[key.bytes]) {
+        Some(OwnedValue::Object(bitmap)) => bitmap,
+        _ => at_once(Bitmap::of_string(&d.string(place)?, &mut Pace::endless())).into_object(),
+    });
     let access = d.keyspace.store.entry(d.db, place).access();
     d.set((key, found), value, Deadline::Keep, access);
     d.notify(NotifyEvents::TYPE_CHANGED, "type_changed", key.bytes);
@@ -64,6 +76,9 @@ pub(super) fn bitconvert(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
     let found = d.lookup_write(key);
     if !is_bitmap(d, found) {
+        if prepare_conversion(d, key) {
+            return Ok(());
+        }
         convert(d, key, found)?;
     }
     d.out.ok();

@@ -15,7 +15,7 @@ use crate::module::{AcrossKeys, Module, ModuleType};
 use crate::module_commands;
 
 pub(super) use combine::{bitop, is_for_bitmaps};
-pub(super) use commands::{bitfield, is_default, setbit, target};
+pub(super) use commands::{bitfield, is_default, prepare_conversion, setbit, target};
 pub(crate) use value::Bitmap;
 
 /// What the engine registers.

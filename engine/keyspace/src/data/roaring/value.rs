@@ -10,6 +10,7 @@ use roaring::RoaringBitmap;
 use sha1::{Digest, Sha1};
 
 use super::codec::{BITMAP, BitmapSaver};
+use crate::data::pace::{BYTES_PER_UNIT, Pace};
 use crate::data_type::{DataType, Mover, Purpose, Saver, ShowElement, TypeInfo};
 use crate::store::RegisteredCollection;
 use crate::value::ordered_map::OrderedMap;
@@ -46,6 +47,9 @@ pub(super) fn chunk_of(bytes: &[u8]) -> RoaringBitmap {
 }
 
 impl Bitmap {
+    /// How many times as long it takes to convert a string as to copy it.
+    pub(super) const SLOWER_THAN_COPY: usize = 8;
+
     /// The longest, as in Redis: offsets of bits fit a signed integer.
     pub(super) const BYTES_MAX: u64 = i64::MAX as u64 / 8;
 
@@ -56,10 +60,12 @@ impl Bitmap {
         }
     }
 
-    pub(super) fn of_string(text: &[u8]) -> Bitmap {
+    pub(super) async fn of_string(text: &[u8], pace: &mut Pace) -> Bitmap {
         let mut bitmap = Bitmap::of_zeros(text.len() as u64);
         for (index, bytes) in (0..).zip(text.chunks(CHUNK_BYTES)) {
             bitmap.add_chunk(index, chunk_of(bytes));
+            pace.spend(CHUNK_BYTES / BYTES_PER_UNIT * Bitmap::SLOWER_THAN_COPY)
+                .await;
         }
         bitmap
     }

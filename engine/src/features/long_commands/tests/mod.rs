@@ -147,6 +147,7 @@ const READS: &[&str] = &[
 const STORES: &[&str] = &[
     "ARRING ar 170 x y",
     "ARRING ar 999 x",
+    "BITCONVERT w",
     "BITOP AND d b k3 k4",
     "BITOP NOT b b",
     "BITOP XOR d k3 b none",
@@ -349,6 +350,20 @@ fn others_are_served_between_the_steps_of_each_long_command() {
         assert_eq!(send(&mut e, client, NOW, command), "", "{command}");
         assert_eq!(send(&mut e, conn(), NOW, "INCR k1"), ":2");
         assert!(!finish(&mut e, client).is_empty(), "{command}");
+    }
+}
+
+#[test]
+fn a_write_that_makes_a_bitmap_of_a_long_string_does_that_in_steps() {
+    for (command, reply) in [("SETBIT w 5 1", ":0"), ("BITFIELD w SET u1 5 1", "*1 :0")] {
+        let mut e = filled(10, 20);
+        run(&mut e, "CONFIG SET bitmap-default-roaring yes");
+        assert_eq!(send(&mut e, conn(), NOW, command), "");
+        assert_eq!(finish(&mut e, conn()), reply);
+        assert_eq!(
+            [run(&mut e, "TYPE w"), run(&mut e, "BITCOUNT w 0 0")],
+            ["+bitmap", ":1"]
+        );
     }
 }
 
