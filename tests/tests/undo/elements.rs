@@ -61,6 +61,12 @@ const CASES: &[[&str; 3]] = &[
     [r#"JSON.SET @ $ {"a":1,"b":2}; !JSON.MERGE @ $ {"a":0,"c":0}; JSON.MERGE @ $ {"b":7}"#, "JSON.GET @", r#"{"a":1,"b":7}"#],
     [r#"JSON.SET @ $ {"u":[{"r":1},{"r":2}]}; !JSON.SET @ $ {"u":[{"r":0},{"r":2}]}; JSON.SET @ $.u[1].r 7"#, "JSON.GET @", r#"{"u":[{"r":1},{"r":7}]}"#],
     [r#"JSON.SET @ $ {"u":[1,2,3]}; !JSON.SET @ $.u [2,1,3]; JSON.SET @ $.u[0] 7"#, "JSON.GET @", r#"{"u":[7,1,3]}"#],
+    ["SET @ v; BLESS SET @ NO-EVICT; !DEL @", "BLESS GET @", "NO-EVICT"],
+    ["SET @ v; BLESS SET @ NO-EVICT; !BLESS CLEAR @ NO-EVICT", "BLESS GET @", "NO-EVICT"],
+    ["SET @ v; !BLESS SET @ NO-EVICT", "BLESS GET @", ""],
+    ["SADDEX @ PXAT 4000000000000 MEMBERS 1 a; !SPERSIST @ MEMBERS 1 a; SADD @ b", "SPEXPIRETIME @ MEMBERS 2 a b", "4000000000000 -1"],
+    ["BITCONVERT @; SETBIT @ 7 1; !SETBIT @ 9 1", "BITRANGEINTARRAY @ 0 -1", "7"],
+    ["PHSET @ /p FIELDS 1 f 1; !PHPATHDEL @ /p", "PHGETALL @ /p", "f 1"],
     ["RPUSH @ a; !RPUSH @ x; RPUSH @ b", "LRANGE @ 0 -1", "a x b"],
 ];
 

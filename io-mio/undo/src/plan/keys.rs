@@ -483,7 +483,15 @@ impl Planner<'_, '_> {
             step.push(wanted.fingerprint.text().into());
             match fields.part_of(state) {
                 Some(part) => step.extend(part.words(state)?),
-                None => step.push(dump(state)?),
+                None => {
+                    step.push(dump(state)?);
+                    let entry = state.engine().entry(key.db, key.name);
+                    step.extend(
+                        entry
+                            .is_some_and(EntryRef::is_blessed)
+                            .then(|| "BLESSED".into()),
+                    );
+                }
             }
             let flags = state.item().map(|item| item.flags.to_string());
             step.extend(flags.into_iter().flat_map(|it| ["FLAGS".into(), it.into()]));

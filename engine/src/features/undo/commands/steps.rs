@@ -11,7 +11,7 @@ use crate::client::alert;
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::item::Versions;
-use crate::data::{field_expiry, generic, hash};
+use crate::data::{bless, field_expiry, generic, hash};
 use crate::executor::request;
 use crate::executor::server_state::Server;
 use crate::executor::table::Properties;
@@ -39,6 +39,8 @@ pub(super) struct RestoreArguments<'a> {
     pub is_exact: bool,
     /// The flags of a memcached item.
     flags: Option<u32>,
+    /// The key is never evicted.
+    is_blessed: bool,
     /// If there are any, only these fields of a hash are restored, and the fingerprints are theirs.
     fields: Vec<Field<'a>>,
     /// A receipt that is recorded beside the label.
@@ -99,6 +101,7 @@ impl<'a> RestoreArguments<'a> {
             payload,
             is_exact: false,
             flags: None,
+            is_blessed: false,
             fields: Vec::new(),
             receipt: None,
             source: None,
@@ -107,6 +110,7 @@ impl<'a> RestoreArguments<'a> {
         let mut options = rest.iter().copied();
         while let Some(option) = options.next() {
             match &option.to_ascii_lowercase()[..] {
+                b"blessed" => step.is_blessed = true,
                 b"exact" => step.is_exact = true,
                 b"flags" => step.flags = Some(parse_i64(options.next()?)?.try_into().ok()?),
                 b"receipt" => step.receipt = Some(options.next().filter(|it| is_receipt(it))?),
@@ -123,7 +127,7 @@ impl<'a> RestoreArguments<'a> {
             }
         }
         let forms = [
-            step.flags.is_some() || step.source.is_some(),
+            step.flags.is_some() || step.is_blessed || step.source.is_some(),
             !step.fields.is_empty(),
             step.elements.is_some(),
         ];
@@ -132,7 +136,7 @@ impl<'a> RestoreArguments<'a> {
 }
 
 /// `UNDO RESTORE key label plan expected wanted payload [EXACT] [RECEIPT receipt]
-/// [[FLAGS flags] [SOURCE key fingerprint] | FIELDS count (field deadline value) … | ELEMENTS …]`. See [`element_steps`] for the last form.
+/// [[FLAGS flags] [BLESSED] [SOURCE key fingerprint] | FIELDS count (field deadline value) … | ELEMENTS …]`. See [`element_steps`] for the last form.
 pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let step = RestoreArguments::parse(args).ok_or(CommandError::SYNTAX)?;
     if let Some(elements) = &step.elements {
@@ -161,6 +165,11 @@ pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         ),
     };
     check_permission(s, words)?;
+    let is_whole = words.len() == 2 || step.fields.is_empty();
+    let blessing = change_of_blessing(s, &step).filter(|_| is_whole && words.len() > 2);
+    if let Some(words) = &blessing {
+        check_permission(s, words)?;
+    }
     if let Some((source, _)) = step.source {
         // The reply tells whether a guess of its fingerprint is right.
         check_permission(s, &[&args[..2], &[source], &args[3..]].concat())?;
@@ -171,7 +180,6 @@ pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     let start = s.session.out.position();
     let d = &mut s.state.data(s.session, s.now, None);
-    let is_whole = words.len() == 2 || step.fields.is_empty();
     match words.len() {
         2 => generic::del(d, words)?,
         _ if is_whole => restore_key(d, words)?,
@@ -187,6 +195,17 @@ pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         if is_whole {
             s.state.keyspace.effects.instead(s.session.db, words);
         }
+        if let Some(words) = &blessing {
+            let d = &mut s.state.data(s.session, s.now, None);
+            let dirty = d.keyspace.effects.begin_part();
+            let change = if step.is_blessed {
+                bless::set
+            } else {
+                bless::clear
+            };
+            change(d, words)?;
+            d.keyspace.effects.end_part(dirty, d.db, words);
+        }
         if let Some((source, _)) = step.source {
             (s.state.data(s.session, s.now, None)).note_linked_write(source, step.key);
         }
@@ -199,6 +218,21 @@ pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         "DONE"
     });
     Ok(())
+}
+
+/// The command that gives the key its wanted blessing, if it has another: RESTORE keeps that of the key which it replaces.
+fn change_of_blessing<'a>(s: &Server<'_>, step: &RestoreArguments<'a>) -> Option<[&'a [u8]; 4]> {
+    let store = &s.state.keyspace.store;
+    let found = store.find_entry(s.session.db, store.hasher().key(step.key));
+    // (An expired key is deleted first, with its blessing.)
+    let found = found.filter(|(_, it)| it.deadline().is_none_or(|at| at >= s.now.unix_ms()));
+    let action = if step.is_blessed { "SET" } else { "CLEAR" };
+    (found.is_some_and(|(_, it)| it.is_blessed()) != step.is_blessed).then_some([
+        b"BLESS",
+        action.as_bytes(),
+        step.key,
+        b"NO-EVICT",
+    ])
 }
 
 /// Writes the fields of a step, and journals that. Those that go come last, so that the hash is never empty.

@@ -8,7 +8,7 @@ use xxhash_rust::xxh3::xxh3_128_with_seed;
 use crate::snapshot::digest;
 use crate::store::{EntryRef, Object};
 
-/// The contents and the deadline of a key, however it is encoded. As text: `none`, or `digest@deadline`.
+/// The contents, the blessing and the deadline of a key, however it is encoded. As text: `none`, or `digest@deadline`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Fingerprint(Option<(u128, u64)>);
 
@@ -21,7 +21,10 @@ impl Fingerprint {
         Fingerprint(entry.map(|entry| {
             let [digest @ .., _, _, _, _] = digest::of_value(entry);
             let digest = u128::from_be_bytes(digest) ^ deadlines_of_fields(entry);
-            (digest, entry.deadline().unwrap_or(0))
+            (
+                digest ^ u128::from(entry.is_blessed()),
+                entry.deadline().unwrap_or(0),
+            )
         }))
     }
 
