@@ -130,3 +130,11 @@ fn valkeys_options_tell_a_missing_key_and_replace_one() {
         ],
     );
 }
+
+#[test]
+fn info_counts_the_blessed_keys() {
+    let e = &mut engine();
+    run(e, "MSET a 1 b 2");
+    run(e, "BLESS SET a NO-EVICT");
+    assert!(run(e, "INFO stats").contains("blessed_keys:1"));
+}

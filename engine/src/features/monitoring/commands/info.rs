@@ -456,6 +456,7 @@ fn stats(s: &Report<'_>, out: &mut Fields) {
         "expired_time_cap_reached_count": 0;
         "expire_cycle_cpu_milliseconds": 0;
         "evicted_keys": stats.evicted;
+        "blessed_keys": (s.state.keyspace.store.databases().iter()).map(|db| db.blessed()).sum::<usize>();
         "evicted_clients": stats.evicted_clients;
         "evicted_scripts": stats.evicted_scripts;
         "total_eviction_exceeded_time": 0;

@@ -169,6 +169,7 @@ pub static METRICS: &[(&str, &[Metric])] = &[
         plain("expired_stale_perc", "expired_stale_percentage", Gauge, "Always 0: expired keys are found by their time, not by sampling."),
         plain("expired_time_cap_reached_count", "expired_time_cap_reached_total", Gauge, "Always 0: there is no expiry cycle."),
         plain("expire_cycle_cpu_milliseconds", "expire_cycle_cpu_time_ms_total", Counter, "Always 0: there is no expiry cycle."),
+        plain("blessed_keys", "blessed_keys", Gauge, "Keys that are never evicted."),
         plain("evicted_keys", "evicted_keys_total", Counter, "Keys that were evicted at maxmemory."),
         plain("keyspace_hits", "keyspace_hits_total", Counter, "Reads that found their key."),
         plain("keyspace_misses", "keyspace_misses_total", Counter, "Reads that did not find their key."),
