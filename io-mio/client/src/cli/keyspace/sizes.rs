@@ -17,8 +17,9 @@ const TYPES: [(&str, &str, &str); 6] = [
 ];
 
 /// Like `TYPES`, for types that are reported only if they occur.
-const FURTHER_TYPES: [(&str, &str, &str); 2] = [
+const FURTHER_TYPES: [(&str, &str, &str); 3] = [
     ("array", "ARCOUNT", "entries"),
+    ("bitmap", "BITCOUNT", "set bits"),
     ("pathhash", "PHPATHCOUNT", "paths"),
 ];
 
