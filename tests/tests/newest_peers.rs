@@ -1,18 +1,18 @@
-//! Files and payloads of Redis 8.12 and Valkey 9.2 open whole.
+//! Files and payloads of Redis 8.12 and Valkey 9.2 open whole, and so do snapshots with the indexes of several releases of search.
 //!
-//! They are in the folder `PEER_SAMPLES`, by default `../shared/samples/newest-peers` beside the repository. Each of its
-//! folders is a server's directory, whose `facts.json` has the number of keys, commands with that server's replies
+//! They are in the folder `PEER_SAMPLES`, by default `../shared/samples` beside the repository. Each folder in its `newest-peers`
+//! is a server's directory, whose `facts.json` has the number of keys, commands with that server's replies
 //! (bytes as Latin-1), and payloads in hex.
 
 use reprise_tests::server::{link, subject_is_oracle};
-use reprise_tests::{Conn, Value, skip, subject};
+use reprise_tests::{Conn, Value, skip, subject, wait};
 use serde_json::Value as Json;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
 
 fn sample(name: &str) -> Option<PathBuf> {
-    let beside = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/samples/newest-peers");
+    let beside = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/samples");
     let all = env::var_os("PEER_SAMPLES").map_or_else(beside, PathBuf::from);
     (!subject_is_oracle() && skip::have("the files of the newest peers", all.is_dir()))
         .then(|| all.join(name))
@@ -52,7 +52,9 @@ fn assert_facts(conn: &mut Conn, facts: &Json) {
 }
 
 fn opens_whole(name: &str) {
-    let Some(sample) = sample(name) else { return };
+    let Some(sample) = sample(&format!("newest-peers/{name}")) else {
+        return;
+    };
     let facts: Json =
         serde_json::from_slice(&fs::read(sample.join("facts.json")).unwrap()).unwrap();
     let kinds = [
@@ -121,4 +123,29 @@ fn valkey_with_a_path_hash() {
 #[test]
 fn valkey_with_a_path_hash_in_lz4() {
     opens_whole("valkey-9.2-lz4");
+}
+
+/// The files are RediSearch's own, and under its licence.
+#[test]
+fn snapshots_of_search_open_with_their_indexes() {
+    let Some(folder) = sample("search-snapshots") else {
+        return;
+    };
+    let mut paths = Vec::from_iter(fs::read_dir(folder).unwrap().map(|it| it.unwrap().path()));
+    paths.retain(|it| it.extension().is_some_and(|it| it == "rdb"));
+    assert!(!paths.is_empty());
+    for path in paths {
+        let server = subject().start_with(|dir| copy(&path, &dir.join("dump.rdb")));
+        let conn = &mut server.conn();
+        let names = conn.ok("FT._LIST").items();
+        assert!(!names.is_empty(), "{path:?}");
+        for name in names.iter().map(Value::text) {
+            let count = format!("FT.SEARCH {name} * LIMIT 0 0");
+            wait::until(
+                wait::SOON,
+                &format!("{name} of {path:?} has documents"),
+                || conn.ok(&count).items()[0].int() > Some(0),
+            );
+        }
+    }
 }

@@ -275,31 +275,6 @@ fn an_index_that_cannot_be_taken_over_stops_the_start() {
     }
 }
 
-/// The files are RediSearch's own, and under its licence.
-#[test]
-#[ignore = "needs SEARCH_SNAPSHOTS: a folder with snapshots of Redis that have indexes"]
-fn real_snapshots_open_with_their_indexes() {
-    extern crate std;
-    let folder = std::fs::read_dir(std::env::var("SEARCH_SNAPSHOTS").unwrap()).unwrap();
-    let mut paths = Vec::from_iter(folder.map(|it| it.unwrap().path()));
-    paths.retain(|it| it.extension().is_some_and(|it| it == "rdb"));
-    assert!(!paths.is_empty());
-    for path in paths {
-        let mut disk = Disk::default();
-        disk.put("dump.rdb", &std::fs::read(&path).unwrap());
-        let node = &mut Node::start(config(""), disk);
-        assert_eq!(node.exited, None, "{path:?}: {:?}", node.log);
-        let names = plain(&node.run("FT._LIST"));
-        assert!(!names.is_empty(), "{path:?}");
-        for name in names.split(' ') {
-            assert_ne!(
-                plain(&node.run(&format!("FT.SEARCH {name} * LIMIT 0 0"))),
-                "0"
-            );
-        }
-    }
-}
-
 #[test]
 fn the_commands_that_redis_journals_are_understood() {
     let (mut file, mut disk) = (Vec::new(), Disk::default());
