@@ -138,3 +138,15 @@ fn info_counts_the_blessed_keys() {
     run(e, "BLESS SET a NO-EVICT");
     assert!(run(e, "INFO stats").contains("blessed_keys:1"));
 }
+
+/// All scripts run in one session, whoever calls them.
+#[test]
+fn the_fieldsets_of_a_script_end_with_it() {
+    let e = &mut engine();
+    let (prepare, set) = (
+        "redis.call('himport', 'prepare', 's', 'f')",
+        "redis.call('himport', 'set', 'h', 's', 1)",
+    );
+    assert_eq!(run(e, &format!("EVAL \"{prepare} return {set}\" 0")), "+OK");
+    assert!(run(e, &format!("EVAL \"{set}\" 0")).contains("no such fieldset"));
+}

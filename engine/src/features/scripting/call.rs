@@ -214,11 +214,12 @@ pub(super) fn end_script(
 }
 
 /// Returns the interpreter and the session for the next script.
-pub(super) fn return_interpreter(executor: &mut Executor<'_>, running: Running, vm: Box<Vm>) {
+pub(super) fn return_interpreter(executor: &mut Executor<'_>, mut running: Running, vm: Box<Vm>) {
     match running.debug {
         None => *executor.own_mut().place(running.kind) = Some(vm),
         Some(debug) => rollback::end(executor, debug),
     }
+    running.session.fieldsets.discard_all();
     executor.own_mut().session = Some(running.session);
 }
 
