@@ -233,6 +233,7 @@ fn expired_fields_are_hidden_then_deleted() {
     for (command, reply, effects) in [
         ("HGET h a", "$-1", "HDEL h a"),
         ("HMGET h a b", "*2 $-1 $1 2", "HDEL h a"),
+        ("HGETEX one FIELDS 1 x", "*1 $-1", "HDEL one x"),
         ("HEXISTS h a", ":0", "HDEL h a"),
         ("HSTRLEN h a", ":0", "HDEL h a"),
         ("HRANDFIELD h 5", "*1 $1 b", "HDEL h a"),

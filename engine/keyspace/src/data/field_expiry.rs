@@ -126,6 +126,7 @@ pub fn hgetex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
     let found = collection::find::<Hash>(d, key)?;
     let o = ExOptions::parse_hgetex(d, &args[2..])?;
+    let found = delete_expired::<Hash>(d, key, found, o.fields.iter().copied());
     d.out.array(o.fields.len());
     let Some(place) = found else {
         o.fields.iter().for_each(|_| d.out.null());
