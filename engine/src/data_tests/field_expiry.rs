@@ -316,11 +316,12 @@ fn field_expiry_survives_copies_and_reloads() {
     );
 }
 
-/// Redis 8.8, from which other replies are recorded, has other words.
 #[test]
-fn a_wrong_number_of_fields_is_refused_as_by_redis_8_0() {
-    let refused = "-ERR The `numfields` parameter must match the number of arguments";
-    for command in ["HEXPIRE h 100 FIELDS 2 a", "HEXPIRE h 100 FIELDS 1 a b"] {
+fn a_wrong_number_of_fields_is_refused_as_by_redis() {
+    for (command, refused) in [
+        ("HEXPIRE h 100 FIELDS 2 a", "-ERR wrong number of arguments"),
+        ("HEXPIRE h 100 FIELDS 1 a b", "-ERR unknown argument: b"),
+    ] {
         check(&mut engine(), 0, &[(command, refused, &[])]);
     }
 }

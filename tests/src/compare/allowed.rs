@@ -267,18 +267,6 @@ fn are_older_effects(subject: &Value, oracle: &Value) -> bool {
 const TO_NEWER_REDIS: &[Allowed] = &[
     Allowed {
         command: "*",
-        why: "newer ones have other words for a wrong number of fields in HEXPIRE and its variants",
-        is: |_, subject, oracle| {
-            let theirs = oracle.text();
-            subject
-                .text()
-                .starts_with("ERR The `numfields` parameter must match")
-                && (theirs == "ERR wrong number of arguments"
-                    || theirs.starts_with("ERR unknown argument: "))
-        },
-    },
-    Allowed {
-        command: "*",
         why: "newer ones do not repeat the arguments of an unknown command",
         is: |_, subject, oracle| {
             let start = "ERR unknown command ";
@@ -346,7 +334,13 @@ const TO_OLDER_REDIS: &[Allowed] = &[
     Allowed {
         command: "*",
         why: "the field lists of commands on hashes are refused in the words of newer versions",
-        is: |_, subject, oracle| is_field_list_error(subject) && oracle.is_error(),
+        is: |args, subject, oracle| {
+            let (name, ours) = (args[0].to_ascii_lowercase(), subject.text());
+            let sets_time = name.starts_with(b"hexpire") || name.starts_with(b"hpexpire");
+            let is_miscounted = ours == "ERR wrong number of arguments"
+                || ours.starts_with("ERR unknown argument: ");
+            (is_field_list_error(subject) || sets_time && is_miscounted) && oracle.is_error()
+        },
     },
     Allowed {
         command: "*",

@@ -180,10 +180,7 @@ impl<'a, 'b> ExpireOptions<'a, 'b> {
                 )?;
                 (o.condition, o.condition_word) = (condition, Some(*word));
             } else if !word.eq_ignore_ascii_case(keyword.as_bytes()) {
-                return Err(match is_lenient && !o.fields.is_empty() {
-                    true => wrong_count(words),
-                    false => unknown_argument(word),
-                });
+                return Err(unknown_argument(word));
             } else if !o.fields.is_empty() {
                 return Err(fields_twice(words));
             } else if let [count, tail @ ..] = rest
@@ -194,14 +191,7 @@ impl<'a, 'b> ExpireOptions<'a, 'b> {
                         "ERR Parameter `num{capitalised}s` should be greater than 0"
                     ))
                 })?;
-                let too_few = || {
-                    if is_lenient {
-                        wrong_count(words)
-                    } else {
-                        TOO_FEW
-                    }
-                };
-                (o.fields, rest) = tail.split_at_checked(count).ok_or_else(too_few)?;
+                (o.fields, rest) = tail.split_at_checked(count).ok_or(TOO_FEW)?;
             } else {
                 return Err(CommandError::text(format!(
                     "ERR {keyword} requires at least num{noun}s and one {noun} argument"
