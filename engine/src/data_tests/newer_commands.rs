@@ -150,3 +150,17 @@ fn the_fieldsets_of_a_script_end_with_it() {
     assert_eq!(run(e, &format!("EVAL \"{prepare} return {set}\" 0")), "+OK");
     assert!(run(e, &format!("EVAL \"{set}\" 0")).contains("no such fieldset"));
 }
+
+#[test]
+fn no_group_has_read_more_than_xsetid_says_was_added() {
+    let e = &mut engine();
+    for command in [
+        "XADD x 1 f v",
+        "XADD x MAXLEN 1 2 f v",
+        "XGROUP CREATE x g $ ENTRIESREAD 2",
+        "XSETID x 2 ENTRIESADDED 1",
+    ] {
+        assert!(!run(e, command).starts_with('-'));
+    }
+    assert!(run(e, "XINFO GROUPS x").ends_with("entries-read :1 $3 lag :0"));
+}

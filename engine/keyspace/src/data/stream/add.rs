@@ -566,6 +566,13 @@ pub fn xsetid(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         if let Some(max_deleted) = max_deleted {
             entries.max_deleted_id = max_deleted;
         }
+        // Redis 8.12 loads no stream with a group that has read more than was added.
+        let most = entries.entries_added as i64;
+        let ahead = (stream.groups.iter())
+            .filter(|(_, group)| added.is_some() && group.entries_read > most);
+        for name in Vec::from_iter(ahead.map(|(name, _)| name.clone())) {
+            stream.groups.edit(&name, |group| group.entries_read = most);
+        }
     });
     d.keyspace.effects.dirty += 1;
     d.notify(NotifyEvents::STREAM, "xsetid", key.bytes);
