@@ -8,6 +8,7 @@ use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::long::{self, Views};
 use reprise_keyspace::data::pace::{Pace, at_once};
+use reprise_keyspace::store::Collection;
 use reprise_value::number::parse_i64;
 
 use crate::array::{Array, INDEX_MAX, Span};
@@ -61,6 +62,9 @@ pub(crate) fn reply(
         Ok(())
     })
 }
+
+/// The most positions of a reply in which holes count.
+const POSITIONS_MAX: u64 = 1_000_000;
 
 /// `ARGET key index`.
 pub(crate) fn arget(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
@@ -122,7 +126,7 @@ pub(crate) fn arnext(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `ARGETRANGE key start end`.
 pub(crate) fn argetrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let span = words::span(args[2], args[3])?;
-    if span.len() > 1_000_000 {
+    if span.len() > POSITIONS_MAX {
         read::<Array>(d, args[1])?;
         return Err(CommandError::fixed(
             "ERR range exceeds maximum of 1000000 items",
@@ -191,11 +195,28 @@ pub(crate) fn arlastitems(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         [_] => return Err(CommandError::SYNTAX),
         _ => return Err(CommandError::wrong_arity("arlastitems")),
     };
-    let work = Work::of(count, REPLIED);
+    // Holes count, too, so a few elements can make a long reply.
+    let array = d
+        .keyspace
+        .store
+        .object(d.db, d.key(args[1]))
+        .and_then(Array::of);
+    let (end, elements) = array.map_or((0, 0), |it| (it.end(), it.tree.count as u64));
+    let count = count.min(end);
+    if count > elements.max(POSITIONS_MAX) && read::<Array>(d, args[1])?.value.is_some() {
+        return Err(CommandError::fixed(
+            "ERR count exceeds maximum of 1000000 items",
+        ));
+    }
+    let work = Work {
+        fixed: count as usize,
+        ..Work::of(count, REPLIED)
+    };
     reply(d, args[1], work, async move |array, out, pace| {
-        let count = count.min(array.tree.count as u64);
+        let count = count.min(array.end());
         out.array(count as usize);
-        let Some(newest) = array.cursor.checked_sub(1).or_else(|| array.tree.last()) else {
+        let cursor = array.cursor.checked_sub(1).filter(|at| *at < array.end());
+        let Some(newest) = cursor.or_else(|| array.tree.last()) else {
             return;
         };
         let [older, newer] = array.latest(newest, count);

@@ -164,3 +164,20 @@ fn no_group_has_read_more_than_xsetid_says_was_added() {
     }
     assert!(run(e, "XINFO GROUPS x").ends_with("entries-read :1 $3 lag :0"));
 }
+
+#[test]
+fn the_last_items_of_an_array_reach_past_its_holes() {
+    let e = &mut engine();
+    for (change, items) in [
+        ("ARINSERT a w x y z", "*4 $1 w $1 x $1 y $1 z"),
+        ("ARDEL a 1", "*4 $1 w $-1 $1 y $1 z"),
+        ("ARDEL a 3", "*3 $1 w $-1 $1 y"),
+        (
+            "ARSET a 2000000 far",
+            "-ERR count exceeds maximum of 1000000 items",
+        ),
+    ] {
+        run(e, change);
+        assert_eq!(run(e, "ARLASTITEMS a 1000001"), items);
+    }
+}

@@ -33,6 +33,17 @@ pub(crate) const ALLOWED: &[Allowed] = &[
         },
     },
     Allowed {
+        command: "arlastitems",
+        why: "holes do not push elements out of the reply, as in Redis 8.12",
+        is: |_, subject, oracle| {
+            let has_hole = |reply: &Value| reply.items().iter().any(Value::is_null);
+            !oracle.is_error()
+                && (has_hole(subject)
+                    || has_hole(oracle)
+                    || subject.text().starts_with("ERR count exceeds"))
+        },
+    },
+    Allowed {
         command: "wait",
         why: "replicas are asked only if they have not acknowledged everything yet",
         is: |_, subject, _| subject.items().first() == Some(&Value::simple("effects")),
