@@ -86,6 +86,7 @@ const FILES: &[(&str, &str)] = files![
     "keys/scope.js",
     "keys/tree.js",
     "keys/types/all.js",
+    "keys/types/element-expiry.js",
     "keys/types/hash.js",
     "keys/types/list.js",
     "keys/types/paging.js",

@@ -123,7 +123,10 @@ export default {
   async sets(world) {
     const { tab } = world;
     const server = await begin(world, "set", { Member: "only" });
+    await tab.act("Expiry only", TTL);
+    await tab.sees("td", /2 h (30|29) min/);
     await tab.act("Edit only", { Member: "changed" });
+    assert.ok((await server.call("STTL", "key", "MEMBERS", 1, "changed"))[0] > 8000);
     await tab.act("Add member", { Member: "second" });
     await tab.act("Delete changed");
     assert.deepEqual(await server.call("SMEMBERS", "key"), ["second"]);
