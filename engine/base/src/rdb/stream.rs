@@ -122,8 +122,9 @@ impl StreamPosition {
         self.next = match &self.next {
             Next::Head => {
                 self.kind = kind_of(stream);
-                out.length(entries.block_count() as u64);
-                Next::Blocks(None)
+                let skipped = emptied_block(stream);
+                out.length((entries.block_count() - usize::from(skipped.is_some())) as u64);
+                Next::Blocks(skipped)
             }
             Next::Blocks(last) => {
                 let blocks = match last {
@@ -548,6 +549,14 @@ fn read_id(reader: &mut Reader<'_>) -> ReadResult<StreamId> {
         ms: reader.length()?,
         seq: reader.length()?,
     })
+}
+
+/// The first block, if trimming has left only deleted entries in it. Redis 8.12 refuses a file that has such a block.
+fn emptied_block(stream: &Stream) -> Option<StreamId> {
+    let mut bases = stream.entries.blocks().map(|(base, _)| *base);
+    let (first, second) = (bases.next(), bases.next());
+    let oldest = stream.entries.iter().next();
+    first.filter(|_| oldest.is_none_or(|item| second.is_some_and(|base| item.id >= base)))
 }
 
 #[cfg(test)]

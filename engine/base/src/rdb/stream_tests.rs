@@ -3,7 +3,7 @@
 use super::*;
 use crate::rdb::dump::{DumpError, dump, restore};
 use crate::rdb::{Decoder, Event, Header, KeyMeta, Options, Value, ValueView};
-use crate::value::stream::{Limits, NEVER};
+use crate::value::stream::{Keep, Limits, NEVER, Trim};
 use alloc::format;
 use alloc::vec;
 
@@ -256,6 +256,34 @@ fn all_stream_types_are_decoded() {
     assert_eq!(old.entries.first_id, stream.entries.first_id);
     // The group's entries-read counter is computed where possible.
     assert_eq!(old.groups.get(b"h").unwrap().entries_read, 0);
+}
+
+#[test]
+fn a_block_with_only_deleted_entries_is_not_written() {
+    let limits = Limits {
+        max_bytes: 200,
+        max_entries: 2,
+    };
+    for (last, blocks) in [(2, 0), (3, 1)] {
+        let mut stream = Stream::new();
+        (1..=last).for_each(|ms| {
+            stream
+                .entries
+                .append(StreamId::new(ms, 0), &[b"f", b"v"], &limits)
+        });
+        stream.entries.delete(&[StreamId::new(2, 0)]);
+        stream.entries.trim(&Trim {
+            keep: Keep::From(StreamId::new(2, 0)),
+            approximate: false,
+            limit: 0,
+        });
+        assert_eq!(stream.entries.block_count(), blocks + 1);
+        let loaded = stream_of(&dump(ValueView::Stream(&stream), false));
+        assert_eq!(
+            (loaded.entries.block_count(), loaded.entries.iter().count()),
+            (blocks, blocks)
+        );
+    }
 }
 
 #[test]
