@@ -68,8 +68,8 @@ pub const TYPES: Types = &{
 };
 
 /// All ACL categories with their bits: the core's, then those that commands of modules name.
-pub(crate) const CATEGORIES: &[(u32, &str)] = {
-    const ALL: ([(u32, &str); u32::BITS as usize], usize) = {
+pub(crate) const CATEGORIES: &[(u64, &str)] = {
+    const ALL: ([(u64, &str); u64::BITS as usize], usize) = {
         let (mut all, mut len) = ([(0, ""); _], category::NAMES.len());
         all.split_at_mut(len).0.copy_from_slice(category::NAMES);
         let mut at = 0;
@@ -88,7 +88,7 @@ pub(crate) const CATEGORIES: &[(u32, &str)] = {
 };
 
 /// The bit of the category with this name; 0 if there is none.
-pub(crate) const fn category_bit(mut categories: &[(u32, &str)], name: &str) -> u32 {
+pub(crate) const fn category_bit(mut categories: &[(u64, &str)], name: &str) -> u64 {
     while let [(bit, known), rest @ ..] = categories {
         if known.as_bytes().eq_ignore_ascii_case(name.as_bytes()) {
             return *bit;

@@ -253,7 +253,7 @@ named_bits! {
 
 named_bits! {
     /// ACL categories.
-    category: u32;
+    category: u64;
     KEYSPACE = 0, "keyspace"; READ = 1, "read"; WRITE = 2, "write"; SET = 3, "set";
     SORTEDSET = 4, "sortedset"; LIST = 5, "list"; HASH = 6, "hash"; STRING = 7, "string";
     BITMAP = 8, "bitmap"; HYPERLOGLOG = 9, "hyperloglog"; GEO = 10, "geo"; STREAM = 11, "stream";

@@ -92,7 +92,7 @@ pub struct ModuleCommand {
     /// See [`flag`].
     pub flags: u32,
     /// See [`category`](crate::command_spec::category).
-    pub categories: u32,
+    pub categories: u64,
     /// A further ACL category, which exists because a command names it.
     pub own_category: Option<&'static str>,
     /// Where the keys are among the arguments, as clients are told.

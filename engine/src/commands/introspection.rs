@@ -55,10 +55,13 @@ pub(crate) fn info(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-fn write_names(out: &mut Output, all: &[(u32, &str)], set: u32, prefix: &str) {
-    let count = all.iter().filter(|(bit, _)| set & bit != 0).count();
+fn write_names<B: Copy + Into<u64>>(out: &mut Output, all: &[(B, &str)], set: B, prefix: &str) {
+    let names = all
+        .iter()
+        .filter(|(bit, _)| set.into() & (*bit).into() != 0);
+    let count = names.clone().count();
     out.set(count);
-    for (_, name) in all.iter().filter(|(bit, _)| set & bit != 0) {
+    for (_, name) in names {
         out.simple(&alloc::format!("{prefix}{name}"));
     }
 }
@@ -400,7 +403,7 @@ pub(crate) fn list(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             &move |command| own.iter().any(|it| it.name == command.name)
         }
         [word, what, wanted] if is(word, "filterby") && is(what, "aclcat") => {
-            let of_name = |c: &&(u32, &str)| wanted.eq_ignore_ascii_case(c.1.as_bytes());
+            let of_name = |c: &&(u64, &str)| wanted.eq_ignore_ascii_case(c.1.as_bytes());
             let bit = CATEGORIES.iter().find(of_name).map_or(0, |c| c.0);
             &move |command| command.categories & bit != 0
         }

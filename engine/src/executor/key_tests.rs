@@ -186,7 +186,7 @@ fn repeats(argument: &Argument) -> bool {
 
 /// Generates a call of a command.
 fn write(command: &Command, random: Random) -> Vec<Vec<u8>> {
-    let is = |categories: u32| command.categories & categories != 0;
+    let is = |categories: u64| command.categories & categories != 0;
     let mut writer = Writer {
         random,
         tokens: Vec::new(),

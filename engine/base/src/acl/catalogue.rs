@@ -92,17 +92,17 @@ impl Catalogue {
     /// `commands` by number, each container directly followed by its subcommands: name and category bits. `categories`:
     /// bit and name.
     pub fn new(
-        commands: impl Iterator<Item = (&'static str, u32)>,
-        categories: &[(u32, &'static str)],
+        commands: impl Iterator<Item = (&'static str, u64)>,
+        categories: &[(u64, &'static str)],
     ) -> Catalogue {
         let mut all = Catalogue::default();
-        let none = |&(_, name): &(u32, &'static str)| Category {
+        let none = |&(_, name): &(u64, &'static str)| Category {
             name,
             members: Bits::NONE,
             reach: Bits::NONE,
         };
         all.categories = categories.iter().map(none).collect();
-        let mut container: Option<(u16, u32)> = None;
+        let mut container: Option<(u16, u64)> = None;
         for (number, (name, bits)) in (0..CAPACITY as u16 - 1).zip(commands) {
             let parent = container.filter(|_| name.contains('|'));
             if let Some((parent, _)) = parent {

@@ -6,7 +6,7 @@ use alloc::string::ToString;
 use alloc::vec;
 use proptest::prelude::*;
 
-const CATEGORIES: &[(u32, &str)] = &[
+const CATEGORIES: &[(u64, &str)] = &[
     (1, "read"),
     (2, "write"),
     (4, "fast"),

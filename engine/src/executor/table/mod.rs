@@ -38,7 +38,7 @@ pub struct Command {
     /// The bits of [`flag`].
     pub flags: u32,
     /// The ACL categories: bits of [`category`].
-    pub categories: u32,
+    pub categories: u64,
     /// Where the keys are among the arguments, as clients are told.
     pub keys: &'static [KeySpec],
     /// Finds the keys, where the command's options decide which words are keys.

@@ -55,7 +55,7 @@ fn uses_all(command: &Command, args: &[&[u8]]) -> bool {
 
 /// Whether the command works on its client's database: it has keys, or a category for that.
 fn uses_current(command: &Command) -> bool {
-    const ON_KEYS: u32 = category::KEYSPACE | category::READ | category::WRITE;
+    const ON_KEYS: u64 = category::KEYSPACE | category::READ | category::WRITE;
     !command.has(Properties::SWAPS_DATABASES)
         && (command.categories & ON_KEYS != 0
             || command
