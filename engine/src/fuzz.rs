@@ -151,13 +151,19 @@ pub fn acl(data: &[u8]) {
         let _ = acl.set(b"somebody", &words);
         let selector = [b"(", &words.join(&b' ')[..], b")"].concat();
         let _ = acl.set(b"somebody", &[&selector]);
+        if let Ok(grants) = acl.edited_role(b"some", acl.role(b"some"), &words) {
+            acl.put_role(b"some", Some(grants));
+        }
     }
     let Some(user) = acl.find(b"somebody").and_then(|id| acl.user(id)) else {
         return;
     };
     let line = user.describe();
     let mut again = Acl::new(acl.catalogue().clone(), false);
-    let text = [b"user somebody ", &line[..], b"\n"].concat();
+    let mut text = [b"user somebody ", &line[..], b"\n"].concat();
+    for name in user.role_names() {
+        text.extend([b"role ", name, b"\n"].concat());
+    }
     again
         .load(&text, "users.acl")
         .expect("what was described can be read");

@@ -3,7 +3,7 @@
 //! ```text
 //! file      := line (end line)*     end is LF, CR LF or CR; the file may start with a byte-order mark
 //! line      := blank | '#' comment | name value… ['#' comment]
-//! name      := a directive of the table, or include, loadmodule, rename-command, user
+//! name      := a directive of the table, or include, loadmodule, rename-command, role, user
 //! ```
 //!
 //! Command-line options are treated as lines after the file: `--port 7001` is the line `port "7001"`. The caller reads
@@ -311,10 +311,13 @@ impl Loader {
         self.config.included.get_or_insert_with(Box::default)
     }
 
-    /// Applies a `user` line. A file may redeclare a user of a file that it includes: CONFIG REWRITE stores changed
+    /// Applies a `user` or `role` line. A file may redeclare a user of a file that it includes: CONFIG REWRITE stores changed
     /// users this way. Two declarations in one file are an error.
     fn declare_user(&mut self, name: &[u8], values: &[Vec<u8>]) -> Result<(), Reason> {
-        let user = &values[0];
+        let words: Vec<Vec<u8>> =
+            (core::iter::once(name.to_vec()).chain(values.iter().cloned())).collect();
+        let declaration = acl::declaration(&words);
+        let user = &declaration[0];
         if self
             .users
             .get(user)
@@ -326,17 +329,15 @@ impl Loader {
         }
         let none = Catalogue::default();
         let commands = self.commands.as_ref().unwrap_or(&none);
-        let words: Vec<Vec<u8>> =
-            (core::iter::once(name.to_vec()).chain(values.iter().cloned())).collect();
         acl::check_declaration(&words, &self.config.users, commands)
             .map_err(|why| String::from_utf8_lossy(&why).into_owned())?;
         self.users.insert(user.clone(), self.source());
-        self.config.users.push(values.to_vec());
+        self.config.users.push(declaration.clone());
         if self.in_options && self.depth == 0 {
             self.config.option_users.push(user.clone());
         }
         if self.depth > 0 {
-            self.included().declare_user(values);
+            self.included().declare_user(&declaration);
         }
         Ok(())
     }
@@ -386,7 +387,7 @@ impl Loader {
                 }
                 (self.config.renamed_commands).push((from.clone(), to.clone()));
             }
-            (b"user", [_, ..]) => self.declare_user(name, values)?,
+            (b"role" | b"user", [_, ..]) => self.declare_user(name, values)?,
             (b"loadmodule", _) => self.load_module(values)?,
             (name, [value]) if is_obsolete(name, value) => {}
             (b"sentinel", _) => {}

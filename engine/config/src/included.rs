@@ -29,7 +29,7 @@ impl Included {
         Ok(())
     }
 
-    /// Applies a `user` line, given as the words after `user`.
+    /// Applies the declaration of a user or role.
     pub(crate) fn declare_user(&mut self, words: &[Vec<u8>]) {
         let users = &mut self.config.users;
         users.retain(|known| known.first() != words.first());

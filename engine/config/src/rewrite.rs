@@ -14,6 +14,7 @@ use crate::{Config, Directive};
 use crate::{file, sentinel_lines};
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
+use reprise_base::acl;
 use reprise_base::resp::{lines, word};
 
 /// The comment above appended lines.
@@ -222,7 +223,7 @@ impl Rewriter {
         if let Some(places) = self.line_numbers.get_mut(&b"user"[..]) {
             places.retain(|&place| {
                 let (words, _) = split_line(&self.lines[place]).unwrap_or_default();
-                !words.get(1).is_some_and(|name| is_kept(name))
+                !(acl::declaration(&words).first()).is_some_and(|subject| is_kept(subject))
             });
         }
     }
@@ -295,6 +296,10 @@ fn directive_in(line: &[u8]) -> Option<Vec<u8>> {
     }
     if let Some(directive) = Directive::find(&name) {
         return Some(directive.name.as_bytes().to_vec());
+    }
+    // Their order does not matter, so the lines of roles and users can take each other's places.
+    if name == b"role" {
+        return Some(b"user".into());
     }
     matches!(
         name.as_slice(),

@@ -4,7 +4,7 @@ use crate::table::DIRECTIVES;
 use reprise_value::edit_distance::edits;
 
 /// Names that only configuration files can contain.
-const FILE_ONLY: [&str; 3] = ["include", "rename-command", "user"];
+const FILE_ONLY: [&str; 4] = ["include", "rename-command", "role", "user"];
 
 /// The known name within one or two typing errors of this one, if any.
 pub(crate) fn directive(name: &[u8]) -> Option<&'static str> {

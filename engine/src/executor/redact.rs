@@ -19,7 +19,9 @@ pub(crate) fn redacted<'a>(command: &Command, words: &[&'a [u8]]) -> Vec<&'a [u8
         }
     };
     match command.name {
-        "acl|setuser" | "acl|getuser" | "acl|deluser" => shown[2..].fill(b"(redacted)"),
+        "acl|setrole" | "acl|setuser" | "acl|getuser" | "acl|deluser" => {
+            shown[2..].fill(b"(redacted)")
+        }
         "auth" => shown[1..].fill(b"(redacted)"),
         "config|set" => {
             for pair in shown[2..].as_chunks_mut::<2>().0 {

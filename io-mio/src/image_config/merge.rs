@@ -39,7 +39,9 @@ fn merge(parts: [&[String]; 4], is_sentinel: bool) -> Vec<String> {
                 vec![words_of(line, 0, 5) + " " + &words_of(&given(key), 5, 1)]
             }
             // The server refuses `user` lines beside an ACL file.
-            _ if changed(key) || (words[0] == "user" && changed("aclfile")) => anew,
+            _ if changed(key) || (["role", "user"].contains(&words[0]) && changed("aclfile")) => {
+                anew
+            }
             // The saved line may have another password, which the server would refuse beside the new one.
             (["user", "default"], [line]) if changed("requirepass") && given(key).is_empty() => {
                 vec![with_password(line, &password(&given("requirepass")))]
@@ -78,7 +80,7 @@ fn with_password(line: &str, password: &[u8]) -> String {
 fn key(line: impl AsRef<str>) -> String {
     match &Vec::from_iter(line.as_ref().split(' '))[..] {
         words @ ["sentinel", _, _, _, ..] => words[..3].join(" "),
-        words @ ["sentinel" | "user", _, ..] => words[..2].join(" "),
+        words @ ["role" | "sentinel" | "user", _, ..] => words[..2].join(" "),
         words => words[0].into(),
     }
 }
@@ -89,7 +91,10 @@ fn by_key(lines: &[String]) -> impl Fn(&str) -> Vec<String> + use<> {
     for line in lines {
         let group = groups.entry(key(line)).or_default();
         // The server refuses a second line for the same user or primary.
-        if line.starts_with("user ") || line.starts_with("sentinel monitor ") {
+        if ["role ", "sentinel monitor ", "user "]
+            .iter()
+            .any(|it| line.starts_with(it))
+        {
             group.clear();
         }
         group.push(line.clone());

@@ -77,7 +77,10 @@ fn is_open(flat: &Flat) -> bool {
     let is_valid = if config.aclfile.is_empty() {
         // Only this user matters, and the others may name the commands of a sentinel.
         let default = config.users.iter().filter(|words| words[0] == DEFAULT);
-        acl.declare(&Vec::from_iter(default.cloned())).is_ok()
+        let mut default = Vec::from_iter(default.cloned());
+        // Roles give no passwords.
+        (default.iter_mut()).for_each(|words| words.push(b"resetroles".into()));
+        acl.declare(&default).is_ok()
     } else {
         let text = std::fs::read(Path::new(&config.dir.0).join(&config.aclfile));
         text.is_ok_and(|text| acl.load(&text, "").is_ok())

@@ -18,7 +18,7 @@ pub const PASSWORD_CONFLICT: &str = "'requirepass' and the line 'user default' g
 /// What [`Acl::apply_edits`] has changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Edits {
-    /// The names of the users that were added, changed or deleted.
+    /// The names of the users and roles that were added, changed or deleted.
     pub names: BTreeSet<Box<[u8]>>,
     /// The users that were deleted.
     pub gone: Vec<UserId>,
@@ -63,7 +63,7 @@ impl Acl {
         }
     }
 
-    /// Gives each user that was edited in the files its new rules. The others stay as they are.
+    /// Gives each user and role that was edited in the files its new rules. The others stay as they are.
     ///
     /// `fresh` has the users of the files now, and `known` those of their unedited versions, all without `requirepass`.
     /// The passwords of `default` count apart from its other rules: they change if they or `requirepass` were edited.
@@ -76,6 +76,14 @@ impl Acl {
     ) -> Edits {
         let mut edits = Edits::default();
         let running = self.default_user().clone();
+        let roles = known.iter().chain([fresh]).flat_map(|acl| acl.roles.keys());
+        for name in BTreeSet::from_iter(roles) {
+            let wanted = fresh.role(name);
+            if known.iter().all(|acl| acl.role(name) != wanted) {
+                edits.names.insert([b"role ", &name[..]].concat().into());
+                self.put_role(name, wanted.cloned());
+            }
+        }
         let names = known.iter().chain([fresh]).flat_map(|acl| acl.names.keys());
         for name in BTreeSet::from_iter(names) {
             let wanted = fresh.named(name);

@@ -2,10 +2,10 @@
 //!
 //! ```text
 //! file := line (end line)*     for line ends and byte-order marks see [`lines`]
-//! line := '' | 'user ' name (' ' rule)*      leading and trailing blanks, tabs and \r are ignored
+//! line := '' | ('user ' | 'role ') name (' ' rule)*      leading and trailing blanks, tabs and \r are ignored
 //! ```
 //!
-//! There are no comments and no quotes. Each user may appear once. Loading replaces all users or changes nothing.
+//! There are no comments and no quotes. Each user and role may appear once, in any order. Loading replaces all of them or changes nothing.
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -34,13 +34,23 @@ impl Acl {
         let mut fresh = self.clone();
         fresh.names.clear();
         fresh.users.clear();
+        fresh.roles.clear();
         let mut errors = Vec::new();
         let encoding = wide_encoding(text);
         if let Some(encoding) = encoding {
             let why = format!("{path} is encoded in {encoding}: save it as UTF-8. ");
             errors.extend_from_slice(why.as_bytes());
         }
-        for (number, line) in lines(text).take_while(|_| encoding.is_none()) {
+        let all = lines(text).take_while(|_| encoding.is_none());
+        let all = all.map(|(number, line)| (number, trimmed(line, b" \t\r\n")));
+        let (roles, users): (Vec<_>, Vec<_>) =
+            all.partition(|(_, line)| line.starts_with(b"role "));
+        for (number, line) in roles {
+            if let Err(why) = fresh.load_role(line) {
+                errors.extend([format!("{path}:{number}: ").as_bytes(), &why, b". "].concat());
+            }
+        }
+        for (number, line) in users {
             fresh.load_line(line, &format!("{path}:{number}"), number, &mut errors);
         }
         if !errors.is_empty() {
@@ -67,8 +77,19 @@ impl Acl {
         Ok(gone)
     }
 
+    fn load_role(&mut self, line: &[u8]) -> Result<(), Vec<u8>> {
+        let words = line.split(|&byte| byte == b' ');
+        let words = Vec::from_iter(words.map(|word| trimmed(word, b"\t\r\n")));
+        let (name, rules) = (words[1], &words[2..]);
+        if self.roles.contains_key(name) {
+            return Err([b"Duplicate role '", name, b"'"].concat());
+        }
+        let grants = self.edited_role(name, None, rules)?;
+        self.put_role(name, Some(grants));
+        Ok(())
+    }
+
     fn load_line(&mut self, line: &[u8], place: &str, number: usize, errors: &mut Vec<u8>) {
-        let line = trimmed(line, b" \t\r\n");
         if line.is_empty() {
             return;
         }
@@ -110,7 +131,7 @@ impl Acl {
         let mut reported = false;
         for rule in rules {
             let rule = trimmed(&rule, b"\t\r\n");
-            match user.apply(rule, self.all_channels, &self.catalogue) {
+            match self.apply_to(&mut user, rule) {
                 Ok(()) => {}
                 // Other invalid rules may contain a password, so only this message shows the rule.
                 Err(error @ RuleError::Unknown) => note(&[

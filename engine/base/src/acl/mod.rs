@@ -3,6 +3,7 @@
 //!
 //! ```text
 //! rule      := flag | password | '(' permission… ')' | 'clearselectors' | 'reset' | permission
+//!            | 'role=' name (',' name)* | 'resetroles'
 //! flag      := 'on' | 'off' | 'sanitize-payload' | 'skip-sanitize-payload'
 //! password  := '>' text | '<' text | '#' sha256 | '!' sha256 | 'nopass' | 'resetpass'
 //! permission:= ('+' | '-') ('@' category | command | container '|' subcommand)
@@ -18,11 +19,13 @@
 mod catalogue;
 mod command_rules;
 mod databases;
+mod declaration;
 mod declared;
 mod describe;
 mod file;
 mod key_rights;
 mod log;
+mod role;
 mod rule;
 mod selector;
 #[cfg(test)]
@@ -32,20 +35,22 @@ mod user;
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 pub use catalogue::{Bits, Catalogue, Category, Row};
 pub use databases::DatabaseUse;
+pub use declaration::{DeclarationError, check_declaration, declaration};
 pub use declared::{Edits, PASSWORD_CONFLICT, has_other_passwords};
 pub use key_rights::{KeyRights, LimitedUser};
 pub use log::{Context, Entry, Log, Reason};
+pub use role::Grants;
 pub use rule::{RuleError, has_spaces};
 pub use selector::channel_fits;
 pub use selector::{ChannelUse, Denied, KeyPattern, KeyUse, Question, READ, Selector, WRITE};
 pub use user::User;
 
-use crate::resp::c_string;
-use rule::merge_selectors;
+use rule::apply_all;
 
 /// The user of connections that have not authenticated as another.
 pub const DEFAULT: &[u8] = b"default";
@@ -58,10 +63,6 @@ impl UserId {
     /// The user `default`, which always exists.
     pub const DEFAULT: UserId = UserId(0);
 }
-
-/// Why the `user` lines of a configuration are invalid.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct DeclarationError(pub Vec<u8>);
 
 /// The result of [`Acl::set`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,12 +79,13 @@ struct Account {
     user: User,
 }
 
-/// All users.
+/// All users and roles.
 #[derive(Clone, Debug)]
 pub struct Acl {
     catalogue: Catalogue,
     names: BTreeMap<Box<[u8]>, UserId>,
     users: BTreeMap<UserId, Account>,
+    roles: BTreeMap<Box<[u8]>, Arc<Grants>>,
     last: u64,
     /// Counts the changes.
     revision: u64,
@@ -98,6 +100,7 @@ impl Acl {
             catalogue,
             names: BTreeMap::new(),
             users: BTreeMap::new(),
+            roles: BTreeMap::new(),
             last: 0,
             revision: 0,
             all_channels,
@@ -141,7 +144,7 @@ impl Acl {
         (self.users.iter()).map(|(id, account)| (*id, &account.user))
     }
 
-    /// A number that grows whenever a user changes.
+    /// A number that grows whenever a user or role changes.
     pub fn revision(&self) -> u64 {
         self.revision
     }
@@ -156,11 +159,25 @@ impl Acl {
         self.names.is_empty()
     }
 
-    /// All users as lines of an ACL file, without line ends.
+    /// All roles and users as lines of an ACL file, without line ends.
     pub fn lines(&self) -> Vec<Vec<u8>> {
-        self.iter()
-            .map(|(name, user)| [b"user ", name, b" ", &user.describe()].concat())
-            .collect()
+        let roles =
+            (self.roles()).map(|(name, it)| [b"role ", name, b" ", &it.describe()].concat());
+        let users = (self.iter())
+            .map(|(name, it)| [b"user ", name, b" ", &it.describe_for_file()].concat());
+        roles.chain(users).collect()
+    }
+
+    /// The XOR of the SHA-256 of those lines, in hexadecimal digits (ACL DIGEST).
+    pub fn digest(&self) -> String {
+        let mut digest = [0; 32];
+        for hash in self.lines().iter().map(|line| user::hash(line)) {
+            digest
+                .iter_mut()
+                .zip(hash)
+                .for_each(|(all, byte)| *all ^= byte);
+        }
+        user::hex(&digest)
     }
 
     /// Whether new connections must authenticate before any other command.
@@ -192,33 +209,44 @@ impl Acl {
     /// # Errors
     /// The reason, in Redis's words.
     pub fn set(&mut self, name: &[u8], rules: &[&[u8]]) -> Result<Change, Vec<u8>> {
-        let rules = merge_selectors(rules).map_err(|at| {
-            let start = rules.get(at).copied().unwrap_or_default();
-            let start = c_string(start);
-            [
-                b"Unmatched parenthesis in acl selector starting at '",
-                start,
-                b"'.",
-            ]
-            .concat()
-        })?;
-        let id = self.find(name);
-        let before = id.and_then(|id| self.user(id)).cloned();
+        let before = self.named(name).cloned();
         let mut user = (before.clone()).unwrap_or_else(|| User::new(self.all_channels));
-        for rule in rules {
-            user.apply(&rule, self.all_channels, &self.catalogue)
-                .map_err(|error| {
-                    let text = error.text().as_bytes();
-                    let rule = c_string(&rule);
-                    [b"Error in ACL SETUSER modifier '", rule, b"': ", text].concat()
-                })?;
-        }
+        apply_all("SETUSER", rules, |rule| self.apply_to(&mut user, rule))?;
         let id = self.put(name, user);
         Ok(Change { user: id, before })
     }
 
+    /// Replaces a user by the one that another server has [described](User::describe), whose roles may be missing here. False if
+    /// the rules are invalid: then the user is off, and has no rights.
+    #[must_use]
+    pub fn adopt(&mut self, name: &[u8], rules: &[&[u8]]) -> bool {
+        let (all_channels, mut user) = (self.all_channels, User::new(self.all_channels));
+        let apply = |rule: &[u8]| user.apply(rule, all_channels, &self.catalogue);
+        let is_valid = apply_all("SETUSER", rules, apply).is_ok();
+        self.put(
+            name,
+            if is_valid {
+                user
+            } else {
+                User::new(all_channels)
+            },
+        );
+        is_valid
+    }
+
+    /// Takes back the selectors that a user has got since `before`, if it had them all.
+    pub fn drop_repeated_selectors(&mut self, id: UserId, before: &User) {
+        if let Some(account) = self.users.get_mut(&id) {
+            account.user.own.drop_repeated_selectors(&before.own);
+            self.revision += 1;
+        }
+    }
+
     /// Replaces the user with this name, or adds it.
-    fn put(&mut self, name: &[u8], user: User) -> UserId {
+    fn put(&mut self, name: &[u8], mut user: User) -> UserId {
+        for held in &mut user.roles {
+            held.grants = self.roles.get(&held.name).cloned();
+        }
         let id = if name == DEFAULT {
             UserId::DEFAULT
         } else {
@@ -255,95 +283,4 @@ impl Acl {
     pub fn lock(&mut self) {
         self.put(DEFAULT, User::new(false));
     }
-
-    /// Adds the users declared in a configuration file, given as the words after `user` of each line. `default` is
-    /// reset first.
-    ///
-    /// # Errors
-    /// A message for the log; some of the users may have been added.
-    pub fn declare(&mut self, users: &[Vec<Vec<u8>>]) -> Result<Vec<String>, DeclarationError> {
-        let mut notes = Vec::new();
-        for words in users {
-            let [name, rules @ ..] = &words[..] else {
-                continue;
-            };
-            if has_spaces(name) {
-                let text = b"Spaces not allowed in ACL usernames".to_vec();
-                return Err(DeclarationError(text));
-            }
-            let mut user = User::new(self.all_channels);
-            if name == DEFAULT {
-                // `reset` always succeeds.
-                let _ = user.apply(b"reset", self.all_channels, &self.catalogue);
-            }
-            let rules: Vec<&[u8]> = rules.iter().map(Vec::as_slice).collect();
-            for rule in merge_selectors(&rules).unwrap_or_default() {
-                user.apply(&rule, self.all_channels, &self.catalogue)
-                    .map_err(|error| {
-                        DeclarationError(
-                            [
-                                b"Error loading ACL rule '",
-                                &*rule,
-                                b"' for the user named '",
-                                name,
-                                b"': ",
-                                error.text().as_bytes(),
-                            ]
-                            .concat(),
-                        )
-                    })?;
-            }
-            if !user.is_enabled() {
-                let name = String::from_utf8_lossy(name);
-                notes.push(alloc::format!(
-                    "The user '{name}' is disabled (there is no 'on' modifier in the user description). Make sure this is \
-                     not a configuration error."
-                ));
-            }
-            self.put(name, user);
-        }
-        Ok(notes)
-    }
-}
-
-/// Checks a `user` line of a configuration file, given as its words. Unknown commands are not reported yet. `known`:
-/// the names declared so far.
-///
-/// # Errors
-/// Redis's message without the part that names the line.
-pub fn check_declaration(
-    words: &[Vec<u8>],
-    known: &[Vec<Vec<u8>>],
-    catalogue: &Catalogue,
-) -> Result<(), Vec<u8>> {
-    let error = |at: usize, text: &str| {
-        let word = words.get(at).map_or(&b""[..], Vec::as_slice);
-        [
-            b"Error in user declaration '",
-            word,
-            b"': ",
-            text.as_bytes(),
-        ]
-        .concat()
-    };
-    let [_, name, rules @ ..] = words else {
-        return Err(error(0, "Wrong format"));
-    };
-    if known.iter().any(|other| other.first() == Some(name)) {
-        return Err(error(
-            1,
-            "Duplicate user found. A user can only be defined once in config files",
-        ));
-    }
-    let rules: Vec<&[u8]> = rules.iter().map(Vec::as_slice).collect();
-    let merged = merge_selectors(&rules).map_err(|at| error(at, "Wrong format"))?;
-    let mut user = User::new(false);
-    for (at, rule) in merged.iter().enumerate() {
-        match user.apply(rule, false, catalogue) {
-            Ok(()) | Err(RuleError::Unknown) => {}
-            // As in Redis, the message shows the word two before the invalid one.
-            Err(wrong) => return Err(error(at, wrong.text())),
-        }
-    }
-    Ok(())
 }

@@ -3,6 +3,8 @@
 use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
+use crate::resp::c_string;
+
 /// Why an ACL rule is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RuleError {
@@ -18,6 +20,8 @@ pub enum RuleError {
     Hash,
     /// The password to remove does not exist.
     NoSuchPassword,
+    /// A role to assign does not exist.
+    NoSuchRole,
     /// Not a rule.
     Syntax,
     /// No such command or category.
@@ -46,6 +50,7 @@ impl RuleError {
             RuleError::NoSuchPassword => {
                 "The password you are trying to remove from the user does not exist"
             }
+            RuleError::NoSuchRole => "The specified ACL role does not exist",
             RuleError::Syntax => "Syntax error",
             RuleError::Unknown => "Unknown command or category name in ACL",
         }
@@ -56,6 +61,33 @@ impl RuleError {
 pub fn has_spaces(text: &[u8]) -> bool {
     text.iter()
         .any(|byte| matches!(byte, 0 | b' ' | b'\t'..=b'\r'))
+}
+
+/// Passes the rules of this subcommand of ACL to `apply`, up to the first that is invalid.
+///
+/// # Errors
+/// The reason, in Redis's words.
+pub(super) fn apply_all(
+    subcommand: &str,
+    words: &[&[u8]],
+    mut apply: impl FnMut(&[u8]) -> Result<(), RuleError>,
+) -> Result<(), Vec<u8>> {
+    let rules = merge_selectors(words).map_err(|at| {
+        let text = b"Unmatched parenthesis in acl selector starting at '";
+        [text, c_string(words[at]), b"'."].concat()
+    })?;
+    rules.iter().try_for_each(|rule| {
+        apply(rule).map_err(|error| {
+            let start = alloc::format!("Error in ACL {subcommand} modifier '");
+            [
+                start.as_bytes(),
+                c_string(rule),
+                b"': ",
+                error.text().as_bytes(),
+            ]
+            .concat()
+        })
+    })
 }
 
 /// Joins the words of each selector: from the one that begins with `(` to the one that ends with `)`.

@@ -6,11 +6,12 @@ use alloc::vec::Vec;
 use sha2::{Digest, Sha256};
 
 use super::catalogue::Catalogue;
+use super::role::{self, Grants, HeldRole};
 use super::rule::RuleError;
 use super::selector::{Denied, Question, Selector};
-use crate::resp::{c_string, split_words};
+use crate::resp::c_string;
 
-/// A user. Rules outside of parentheses apply to `root`, each rule in parentheses makes one of `selectors`.
+/// A user. It may do what its own selectors permit, and those of its roles.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct User {
     enabled: bool,
@@ -20,8 +21,8 @@ pub struct User {
     sanitizes: bool,
     /// SHA-256 of each password.
     passwords: Vec<[u8; 32]>,
-    root: Selector,
-    selectors: Vec<Selector>,
+    pub(super) own: Grants,
+    pub(super) roles: Vec<HeldRole>,
 }
 
 impl User {
@@ -32,8 +33,8 @@ impl User {
             no_password: false,
             sanitizes: true,
             passwords: Vec::new(),
-            root: Selector::new(all_channels),
-            selectors: Vec::new(),
+            own: Grants::new(all_channels),
+            roles: Vec::new(),
         }
     }
 
@@ -42,9 +43,9 @@ impl User {
         let mut user = User::new(true);
         user.enabled = true;
         user.no_password = true;
-        user.root.all_keys = true;
-        user.root.all_commands = true;
-        user.root.commands = super::Bits::ALL;
+        user.own.root.all_keys = true;
+        user.own.root.all_commands = true;
+        user.own.root.commands = super::Bits::ALL;
         user
     }
 
@@ -75,18 +76,37 @@ impl User {
             .all(|selector| selector.databases.is_all())
     }
 
-    /// The permissions set by rules outside of parentheses.
-    pub fn root(&self) -> &Selector {
-        &self.root
+    /// The permissions that it has without its roles.
+    pub fn own(&self) -> &Grants {
+        &self.own
     }
 
-    /// The selectors set by rules in parentheses.
-    pub fn selectors(&self) -> &[Selector] {
-        &self.selectors
+    /// The names of its roles, in the order of their assignment.
+    pub fn role_names(&self) -> impl Iterator<Item = &[u8]> {
+        self.roles.iter().map(|held| &*held.name)
     }
 
-    pub(super) fn all_selectors(&self) -> impl Iterator<Item = &Selector> {
-        core::iter::once(&self.root).chain(&self.selectors)
+    /// Whether it has this role.
+    pub fn holds(&self, role: &[u8]) -> bool {
+        self.role_names().any(|name| name == role)
+    }
+
+    /// The first root selector, its own or a role's, that [permits a command](Selector::permits_command).
+    #[inline]
+    pub fn root_for(&self, command: u16) -> Option<&Selector> {
+        if self.own.root.permits_command(command) {
+            return Some(&self.own.root);
+        }
+        (self.of_roles().map(Grants::root)).find(|root| root.permits_command(command))
+    }
+
+    fn of_roles(&self) -> impl Iterator<Item = &Grants> {
+        self.roles.iter().filter_map(|held| held.grants.as_deref())
+    }
+
+    /// Its own selectors, and those of its roles.
+    pub fn all_selectors(&self) -> impl Iterator<Item = &Selector> {
+        (self.own.all_selectors()).chain(self.of_roles().flat_map(Grants::all_selectors))
     }
 
     /// The user's flags by name, as ACL GETUSER lists them.
@@ -160,8 +180,8 @@ impl User {
     /// # Errors
     /// The greatest [`Denied`] that the selectors report.
     pub fn check(&self, question: &Question<'_>) -> Result<(), Denied> {
-        let mut reason = self.root.check(question);
-        for selector in &self.selectors {
+        let mut reason = self.own.root.check(question);
+        for selector in self.all_selectors().skip(1) {
             let Err(denied) = reason else {
                 break;
             };
@@ -199,19 +219,11 @@ impl User {
         catalogue: &Catalogue,
     ) -> Result<(), RuleError> {
         match rule {
-            [] => return Ok(()),
             [b'>', password @ ..] => self.add_password(hash(password)),
             [b'#', digits @ ..] => self.add_password(unhex(digits)?),
             [b'<', password @ ..] => self.remove_password(&hash(password))?,
             [b'!', digits @ ..] => self.remove_password(&unhex(digits)?)?,
-            [b'(', inner @ .., b')'] => {
-                let mut selector = Selector::new(all_channels);
-                // As in Redis, a selector with unbalanced quotes is empty.
-                for rule in split_words(inner).unwrap_or_default() {
-                    selector.apply(&rule, catalogue)?;
-                }
-                self.selectors.push(selector);
-            }
+            _ if let Some(list) = role::list_in(rule) => self.roles = role::parse_list(list)?,
             _ => match c_string(rule).to_ascii_lowercase().as_slice() {
                 b"on" => self.enabled = true,
                 b"off" => self.enabled = false,
@@ -225,9 +237,9 @@ impl User {
                     self.no_password = false;
                     self.passwords.clear();
                 }
-                b"clearselectors" => self.selectors.clear(),
+                b"resetroles" => self.roles.clear(),
                 b"reset" => *self = User::new(all_channels),
-                _ => self.root.apply(rule, catalogue)?,
+                _ => self.own.apply(rule, all_channels, catalogue)?,
             },
         }
         Ok(())
@@ -251,6 +263,16 @@ impl User {
 
     /// The ACL rules that turn a new user into this one, in one line.
     pub fn describe(&self) -> Vec<u8> {
+        self.describe_with(self.role_names())
+    }
+
+    /// Like [`User::describe`], without the roles that do not exist: a file that names one cannot be loaded.
+    pub(super) fn describe_for_file(&self) -> Vec<u8> {
+        let existing = self.roles.iter().filter(|held| held.grants.is_some());
+        self.describe_with(existing.map(|held| &*held.name))
+    }
+
+    fn describe_with<'a>(&self, roles: impl Iterator<Item = &'a [u8]>) -> Vec<u8> {
         let mut line = Vec::new();
         for flag in self.flags() {
             line.extend_from_slice(flag.as_bytes());
@@ -261,21 +283,20 @@ impl User {
             line.extend_from_slice(password.as_bytes());
             line.push(b' ');
         }
-        self.root.describe(&mut line);
-        for selector in &self.selectors {
-            line.extend_from_slice(b" (");
-            selector.describe(&mut line);
-            line.push(b')');
+        line.extend(self.own.describe());
+        for (at, name) in roles.enumerate() {
+            line.extend_from_slice(if at == 0 { b" role=" } else { b"," });
+            line.extend_from_slice(name);
         }
         line
     }
 }
 
-fn hash(password: &[u8]) -> [u8; 32] {
+pub(super) fn hash(password: &[u8]) -> [u8; 32] {
     Sha256::digest(password).into()
 }
 
-fn hex(hash: &[u8; 32]) -> String {
+pub(super) fn hex(hash: &[u8; 32]) -> String {
     hash.iter()
         .flat_map(|byte| [byte >> 4, byte & 15])
         .map(|digit| char::from(b"0123456789abcdef"[usize::from(digit)]))

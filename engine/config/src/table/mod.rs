@@ -97,7 +97,7 @@ macro_rules! directives {
             pub executable: String,
             /// Name, release and machine of the operating system, for INFO.
             pub os: String,
-            /// `user` lines: the words after `user`.
+            /// The [declarations](reprise_base::acl::declaration) of `user` and `role` lines.
             pub users: Vec<Vec<Vec<u8>>>,
             /// The names of the users that options declare, whatever the files say of them.
             pub option_users: Vec<Vec<u8>>,

@@ -3,7 +3,7 @@
 use crate::commands::{debug, introspection};
 use crate::executor::table::Handler::{Container, Server};
 use crate::executor::table::{Command, commands};
-use crate::features::acl::commands as acl;
+use crate::features::acl::commands::{self as acl, roles};
 use crate::features::config::commands as config;
 use crate::features::monitoring::commands::info;
 use crate::features::persistence::commands::{self as persistence, backup};
@@ -63,12 +63,18 @@ pub(super) static ACL: &[Command] = &commands! {
     "acl|cat" -2 [NOSCRIPT LOADING STALE] [SLOW] [] [] Server(acl::cat)
         => "6.0.0" "server" "O(1), since the categories and commands are what they are." "Lists the categories of commands, or the commands in one."
         "[category]";
+    "acl|delrole" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(roles::delrole)
+        => "9.2.0" "server" "O(N) for each role, with N users." "Removes roles that no user holds." "role [role ...]";
     "acl|deluser" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(acl::deluser)
         => "6.0.0" "server" "O(N) with N connections." "Removes users, and closes their connections." "username [username ...]";
+    "acl|digest" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [SHOWS] Server(acl::digest)
+        => "9.2.0" "server" "O(N) with N users and roles." "Tells a hash of all users and roles, to compare servers by." "";
     "acl|dryrun" -4 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(acl::dryrun)
         => "7.0.0" "server" "O(1)" "Tells whether a user may run a command, without running it." "username command=string [arg [arg ...]]";
     "acl|genpass" -2 [NOSCRIPT LOADING STALE] [SLOW] [] [] Server(acl::genpass)
         => "6.0.0" "server" "O(1)" "Makes up a password that nobody can guess." "[bits=integer]";
+    "acl|getrole" 3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [SHOWS] Server(roles::getrole)
+        => "9.2.0" "server" "O(N) with N users." "Shows what a role grants, and who holds it." "role";
     "acl|getuser" 3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [SHOWS] Server(acl::getuser)
         => "6.0.0" "server" "O(N) with N rules of the user." "Shows what a user may do." "username"
         changed "6.2.0" "Shows patterns of channels."
@@ -82,8 +88,12 @@ pub(super) static ACL: &[Command] = &commands! {
     "acl|log" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [SHOWS READS_ALL_KEYS] Server(acl::log)
         => "6.0.0" "server" "O(N) with N entries shown." "Shows what was refused lately, or forgets it." "[operation: count=integer | RESET]"
         changed "7.2.0" "Entries have an ID and the times of their first and last event.";
+    "acl|roles" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [SHOWS] Server(roles::roles)
+        => "9.2.0" "server" "O(N) with N roles." "Lists the names of all roles." "";
     "acl|save" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(acl::save)
         => "6.0.0" "server" "O(N) with N users." "Writes the users to the ACL file." "";
+    "acl|setrole" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(roles::setrole)
+        => "9.2.0" "server" "O(N) with N users and connections." "Makes a role, or changes what it grants to the users with the rule `role=NAME`." "role [rule=string [rule ...]]";
     "acl|setuser" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(acl::setuser)
         => "6.0.0" "server" "O(N) with N rules given." "Makes a user, or changes what it may do." "username [rule=string [rule ...]]"
         changed "6.2.0" "Rules about channels."

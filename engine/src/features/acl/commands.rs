@@ -1,10 +1,12 @@
 //! ACL: manage users, read the log of denials, load and save the ACL file.
 
+pub(crate) mod roles;
+
 use alloc::vec::Vec;
 
 use super::permission::{AllSessions, Permissions};
 use super::{permission, revocation};
-use crate::acl::{Acl, DEFAULT, Denied, Selector, has_spaces};
+use crate::acl::{Acl, DEFAULT, Denied, Grants, Selector, has_spaces};
 use crate::client::{Pending, alert};
 use crate::config::{AclPubsubDefault, Config};
 use crate::data::error::{CommandError, Outcome};
@@ -62,8 +64,10 @@ pub(crate) fn setuser(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let wanted_authentication = acl.wants_authentication();
     let change = (acl.set(name, rules)).map_err(|why| CommandError::showing(&[b"ERR ", &why]))?;
     let open = acl.wants_authentication() == wanted_authentication;
-    if let Some(before) = &change.before {
-        settings::cluster::drop_repeated_selectors(s, name, before);
+    if let Some(before) = &change.before
+        && settings::may_be_repeat(s)
+    {
+        s.state.acl.drop_repeated_selectors(change.user, before);
     }
     warn_of_first_arg_rules(
         &s.state.acl,
@@ -118,34 +122,60 @@ pub(crate) fn getuser(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         out.null();
         return Ok(());
     };
-    let describe = |out: &mut Output, selector: &Selector| {
-        out.bulk(b"commands");
-        out.bulk(&selector.command_rules());
-        out.bulk(b"keys");
-        out.bulk(&selector.key_rules());
-        out.bulk(b"channels");
-        out.bulk(&selector.channel_rules());
-        if let Some(rule) = selector.database_rules() {
-            out.bulk(b"databases");
-            out.bulk(&rule);
-        }
-    };
-    // Valkey has `databases` for every user, Redis for none; here it is left out if all are allowed.
-    let fields = |selector: &Selector| 3 + usize::from(selector.database_rules().is_some());
-    out.map(3 + fields(user.root()));
+    // Valkey has `roles` for every user, Redis for none; here it is left out if it is empty.
+    let roles = Vec::from_iter(user.role_names());
+    out.map(2 + grant_fields(user.own()) + usize::from(!roles.is_empty()));
     out.bulk(b"flags");
     out.set(user.flags().count());
     user.flags().for_each(|flag| out.bulk(flag.as_bytes()));
     out.bulk(b"passwords");
     out.array(user.passwords().count());
     user.passwords().for_each(|hash| out.bulk(hash.as_bytes()));
-    describe(out, user.root());
-    out.bulk(b"selectors");
-    out.array(user.selectors().len());
-    for selector in user.selectors() {
-        out.map(fields(selector));
-        describe(out, selector);
+    write_grants(out, user.own());
+    if !roles.is_empty() {
+        out.bulk(b"roles");
+        out.bulks(roles);
     }
+    Ok(())
+}
+
+/// The number of fields that [`write_grants`] writes.
+fn grant_fields(grants: &Grants) -> usize {
+    selector_fields(grants.root()) + 1
+}
+
+/// Writes the fields of a map that describe the permissions of a user or role.
+fn write_grants(out: &mut Output, grants: &Grants) {
+    write_selector(out, grants.root());
+    out.bulk(b"selectors");
+    out.array(grants.selectors().len());
+    for selector in grants.selectors() {
+        out.map(selector_fields(selector));
+        write_selector(out, selector);
+    }
+}
+
+/// Valkey has `databases` for every selector, Redis for none; here it is left out if all are allowed.
+fn selector_fields(selector: &Selector) -> usize {
+    3 + usize::from(selector.database_rules().is_some())
+}
+
+fn write_selector(out: &mut Output, selector: &Selector) {
+    out.bulk(b"commands");
+    out.bulk(&selector.command_rules());
+    out.bulk(b"keys");
+    out.bulk(&selector.key_rules());
+    out.bulk(b"channels");
+    out.bulk(&selector.channel_rules());
+    if let Some(rule) = selector.database_rules() {
+        out.bulk(b"databases");
+        out.bulk(&rule);
+    }
+}
+
+/// `ACL DIGEST`, of Valkey 9.2. <https://valkey.io/commands/acl-digest/>
+pub(crate) fn digest(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    s.session.out.bulk(s.state.acl.digest().as_bytes());
     Ok(())
 }
 
@@ -347,10 +377,16 @@ const HELP: &[&str] = &[
     "CAT [<category>]",
     "    List all commands that belong to <category>, or all command categories",
     "    when no category is specified.",
+    "DELROLE <role> [<role> ...]",
+    "    Delete roles that no user holds.",
     "DELUSER <username> [<username> ...]",
     "    Delete a list of users.",
+    "DIGEST",
+    "    Return a hash of all users and roles.",
     "DRYRUN <username> <command> [<arg> ...]",
     "    Returns whether the user can execute the given command without executing the command.",
+    "GETROLE <role>",
+    "    Show what a role grants, and who holds it.",
     "GETUSER <username>",
     "    Get the user's details.",
     "GENPASS [<bits>]",
@@ -362,8 +398,12 @@ const HELP: &[&str] = &[
     "    Reload users from the ACL file.",
     "LOG [<count> | RESET]",
     "    Show the ACL log entries.",
+    "ROLES",
+    "    List the names of all roles.",
     "SAVE",
     "    Save the current config to the ACL file.",
+    "SETROLE <role> [<rule> ...]",
+    "    Create a role, or change what it grants.",
     "SETUSER <username> <attribute> [<attribute> ...]",
     "    Create or modify a user with the specified attributes.",
     "USERS",

@@ -198,7 +198,7 @@ impl Permissions<'_> {
     }
 }
 
-/// Whether the user's main selector permits a command whatever its options are, as it does for most. If not, [`Permissions::verdict`]
+/// Whether a root selector of the user permits a command whatever its options are, as it does for most. If not, [`Permissions::verdict`]
 /// has to decide.
 #[inline]
 fn is_plainly_permitted(
@@ -208,8 +208,7 @@ fn is_plainly_permitted(
     (number, command): (usize, &Command),
     args: &[&[u8]],
 ) -> bool {
-    let root = acl.user(user).map(|user| user.root());
-    let Some(root) = root.filter(|root| root.permits_command(number as u16)) else {
+    let Some(root) = acl.user(user).and_then(|user| user.root_for(number as u16)) else {
         return false;
     };
     let shape = index.shape(number);

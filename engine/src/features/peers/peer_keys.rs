@@ -36,7 +36,7 @@ pub(crate) fn needs_none(config: &Config, acl: &Acl, command: &[u8]) -> bool {
 }
 
 fn may_send(acl: &Acl, user: &User, command: &[u8]) -> bool {
-    let mut selectors = core::iter::once(user.root()).chain(user.selectors());
+    let mut selectors = user.all_selectors();
     user.is_enabled()
         && (acl.catalogue().find(command))
             .is_some_and(|command| selectors.any(|selector| selector.permits_command(command)))

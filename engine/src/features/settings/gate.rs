@@ -49,7 +49,7 @@ pub(crate) fn awaits_round(
     (command, args): (&Command, &[&[u8]]),
 ) -> bool {
     let changes_users = |command: &Command, args: &[&[u8]]| match command.name {
-        "acl|deluser" | "acl|load" | "acl|setuser" => true,
+        "acl|delrole" | "acl|deluser" | "acl|load" | "acl|setrole" | "acl|setuser" => true,
         "config|set" => replaces_shared_password(settings, args.iter().copied().skip(2).step_by(2)),
         _ => false,
     };
@@ -90,7 +90,9 @@ pub(crate) fn members_share(replication: &Replication) -> bool {
 pub(crate) fn concerns(command: &Command, args: &[&[u8]]) -> bool {
     match command.name {
         // (`ACL SAVE` writes the file that the next `ACL LOAD` reads.)
-        "acl|deluser" | "acl|load" | "acl|save" | "acl|setuser" => true,
+        "acl|delrole" | "acl|deluser" | "acl|load" | "acl|save" | "acl|setrole" | "acl|setuser" => {
+            true
+        }
         "config|set" => args.iter().skip(2).step_by(2).any(|name| is_shared(name)),
         _ => {
             command.has(Properties::CONFIGURES)

@@ -1,4 +1,4 @@
-//! A group's *settings*: the users, and the values of [shared](crate::config::Directive::is_shared) directives, that commands have set.
+//! A group's *settings*: the users, roles, and values of [shared](crate::config::Directive::is_shared) directives, that commands have set.
 //!
 //! They are a part of the group's data. The leader executes the command, and journals its result as a [record](state::record).
 //! So a change is committed like a write, and reaches members by the stream, by snapshots, and from their own files. Settings
@@ -8,7 +8,7 @@
 //! *key*, with which members log in to each other (`features/group/driver/password.rs`). Whoever had the members' password could
 //! have read the key. So when that password changes the leader adds a new key, and drops the old one when all members have both.
 //!
-//! A cluster's settings are only users and keys. Its shards have no common journal, so its nodes keep them in a file of their own,
+//! A cluster's settings are only users, roles and keys. Its shards have no common journal, so its nodes keep them in a file of their own,
 //! and [exchange](driver) whole records. Each item has a [stamp](state::stamps), and the later one wins. That needs no leader, so it works
 //! while the cluster is down, before it has slots, and whichever of its primaries run Redis.
 

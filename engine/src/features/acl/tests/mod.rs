@@ -3,3 +3,4 @@
 pub(crate) mod commands;
 pub(crate) mod revocation;
 pub(crate) mod rights;
+mod roles;

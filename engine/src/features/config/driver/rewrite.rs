@@ -7,7 +7,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
-use crate::acl::Acl;
+use crate::acl::{Acl, declaration};
 use crate::client::Pending;
 use crate::config::{Config, ReplicaOf, file, rewrite};
 use crate::engine::Engine;
@@ -250,7 +250,7 @@ impl Engine {
     }
 }
 
-/// The `user` lines of included files, as the words after `user`.
+/// The declarations of included files.
 fn included_users(config: &Config) -> &[Vec<Vec<u8>>] {
     (config.included.as_ref()).map_or(&[], |included| &included.config.users)
 }
@@ -269,9 +269,7 @@ fn user_lines(acl: &Acl, config: &Config) -> Vec<Vec<u8>> {
     let names = included_users(config)
         .iter()
         .filter_map(|user| user.first());
-    let deleted = names.filter(|name| acl.find(name).is_none());
-    let deleted = deleted.map(|name| [b"user ", &name[..], b" reset"].concat());
-    differing.chain(deleted).collect()
+    (differing.chain(names.filter_map(|name| acl.revoking_line(name)))).collect()
 }
 
 /// Leaves only the `lines` of users that commands have changed, and gives the others in `config` their `stored` declarations.
@@ -281,8 +279,8 @@ fn omit_unchanged_users(lines: &mut Vec<Vec<u8>>, config: &mut Config, acl: &Acl
     // After an error or a conflict the user differs, and gets a line.
     let _ = unchanged.declare(&stored.users);
     let _ = unchanged.require_password(&stored.requirepass);
-    let is_changed = |name: &[u8]| acl.named(name) != unchanged.named(name);
-    lines.retain(|line| (line.split(|&byte| byte == b' ').nth(1)).is_some_and(is_changed));
+    let is_changed = |name: &[u8]| !acl.has_same(&unchanged, name);
+    lines.retain(|line| is_changed(&declaration_in(line)[0]));
     config.users.retain(|words| is_changed(&words[0]));
     let kept = stored.users.iter().filter(|words| !is_changed(&words[0]));
     config.users.extend(kept.cloned());
@@ -290,16 +288,11 @@ fn omit_unchanged_users(lines: &mut Vec<Vec<u8>>, config: &mut Config, acl: &Acl
 
 /// The users that the files declare if the main one has these lines. A later declaration replaces an earlier one.
 fn declarations(config: &Config, lines: &[Vec<u8>]) -> Vec<Vec<Vec<u8>>> {
-    let words = lines.iter().map(|line| {
-        let words = line.split(|&byte| byte == b' ').skip(1);
-        words
-            .filter(|word| !word.is_empty())
-            .map(Vec::from)
-            .collect()
-    });
-    included_users(config)
-        .iter()
-        .cloned()
-        .chain(words)
-        .collect()
+    let included = included_users(config).iter().cloned();
+    (included.chain(lines.iter().map(|line| declaration_in(line)))).collect()
+}
+
+fn declaration_in(line: &[u8]) -> Vec<Vec<u8>> {
+    let words = line.split(|&byte| byte == b' ');
+    declaration(&Vec::from_iter(words.filter(|word| !word.is_empty())))
 }

@@ -53,12 +53,14 @@ impl Summary {
 
 /// Makes the values that these items have now the cluster's. Each comes with the one that it has had before.
 pub(super) fn share(state: &mut ServerState, mut items: Vec<(Item, Vec<u8>)>, now: Now) {
-    let of_nodes = Item::User(members_user(&state.config).into());
-    if !admits_members(&state.config, &state.acl)
-        && let Some(at) = items.iter().position(|(item, _)| *item == of_nodes)
-    {
+    let of_nodes = members_user(&state.config);
+    let is_of_nodes = |item: &Item| match item {
+        Item::Role(name) => state.acl.named(of_nodes).is_some_and(|it| it.holds(name)),
+        item => *item == Item::User(of_nodes.into()),
+    };
+    if !admits_members(&state.config, &state.acl) && items.iter().any(|it| is_of_nodes(&it.0)) {
         // No later change could reach the others, not even one that takes this back.
-        items.remove(at);
+        items.retain(|(item, _)| !is_of_nodes(item));
         let text = "The nodes of the cluster log in as a user that lacks rights now, so that change stays on this node. \
                     Set masteruser and masterauth to a user with all rights";
         state.log(LogLevel::Warning, text);
@@ -183,22 +185,4 @@ pub(crate) fn without_repeats<'a>(
             })
     };
     (rules.iter().copied().filter(|rule| !is_repeat(rule))).collect()
-}
-
-/// After such a command: takes back the selectors that it has added, if the user has had them all `before`.
-pub(crate) fn drop_repeated_selectors(s: &mut Server<'_>, name: &[u8], before: &User) {
-    let selectors = s.state.acl.named(name).map_or(&[][..], User::selectors);
-    let added = (selectors.strip_prefix(before.selectors())).unwrap_or_default();
-    if added.is_empty()
-        || !added.iter().all(|it| before.selectors().contains(it))
-        || !is_for_cluster(s.state, s.session)
-    {
-        return;
-    }
-    let description = before.describe();
-    let rules = description.split(|byte| *byte == b' ');
-    let of_selectors = rules.skip_while(|rule| !rule.starts_with(b"("));
-    let rules = Vec::from_iter([&b"clearselectors"[..]].into_iter().chain(of_selectors));
-    // (If that fails, the user is unchanged, and has the same rights.)
-    _ = s.state.acl.set(name, &rules);
 }

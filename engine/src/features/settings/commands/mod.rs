@@ -46,6 +46,11 @@ pub(crate) fn goes_in_two_parts(s: &Server<'_>, args: &[&[u8]]) -> bool {
         && is_for_group(s.state, s.session)
 }
 
+/// Whether a change may have reached this server before its command. Tools send that to each node of a cluster.
+pub(crate) fn may_be_repeat(s: &Server<'_>) -> bool {
+    is_for_cluster(s.state, s.session)
+}
+
 /// Whether this server may journal a change between commands.
 pub(crate) fn may_journal(state: &ServerState) -> bool {
     let group = state.replication.group();
@@ -65,6 +70,12 @@ impl Change {
     /// The change of these users by a command; `None` if that concerns only this server.
     pub(crate) fn of_users(s: &Server<'_>, names: &[&[u8]]) -> Option<Change> {
         let items = names.iter().map(|name| Item::User(name.to_vec()));
+        shares_users(s.state, s.session).then(|| Change::of(s.state, items))
+    }
+
+    /// Like [`Change::of_users`], for roles.
+    pub(crate) fn of_roles(s: &Server<'_>, names: &[&[u8]]) -> Option<Change> {
+        let items = names.iter().map(|name| Item::Role(name.to_vec()));
         shares_users(s.state, s.session).then(|| Change::of(s.state, items))
     }
 

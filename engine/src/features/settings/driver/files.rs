@@ -45,7 +45,10 @@ impl Engine {
         let stays =
             |name: &[u8]| name == DEFAULT && state.acl.default_user() == fresh.default_user();
         let names = names.into_iter().filter(|name| !stays(name));
-        Ok(Change::of(state, names.map(|name| Item::User(name.into()))))
+        let roles = BTreeSet::from_iter(state.acl.roles().chain(fresh.roles()).map(|it| it.0));
+        let roles = roles.into_iter().map(|name| Item::Role(name.into()));
+        let users = names.map(|name| Item::User(name.into()));
+        Ok(Change::of(state, roles.chain(users)))
     }
 
     /// Has the client of that `ACL LOAD` wait for the members.

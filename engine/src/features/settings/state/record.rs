@@ -6,6 +6,7 @@
 //! scope    "change", or "whole" if it replaces all settings
 //! kind     "directive"    the value is as CONFIG SET takes it
 //!          "user"         the value is its rules as ACL LIST shows them, or empty if it is deleted
+//!          "role"         likewise
 //!          "keys"         without a name; the value is the members' keys between spaces, the newest first
 //!          "stamp"        only in a cluster: the [stamp](super::stamps) of the item whose kind and name it has as its name
 //! ```
@@ -28,6 +29,7 @@ const SECRETS_LABEL: &str = "reprise-passwords";
 pub(crate) enum Item {
     Directive(Vec<u8>),
     Keys,
+    Role(Vec<u8>),
     Stamp(Vec<u8>),
     User(Vec<u8>),
 }
@@ -45,6 +47,7 @@ impl Item {
         Some(match kind {
             b"directive" => Item::Directive(name.into()),
             b"keys" => Item::Keys,
+            b"role" => Item::Role(name.into()),
             b"stamp" => Item::Stamp(name.into()),
             b"user" => Item::User(name.into()),
             _ => return None,
@@ -56,6 +59,7 @@ impl Item {
         match self {
             Item::Directive(name) => [b"directive", name],
             Item::Keys => [b"keys", b""],
+            Item::Role(name) => [b"role", name],
             Item::Stamp(name) => [b"stamp", name],
             Item::User(name) => [b"user", name],
         }

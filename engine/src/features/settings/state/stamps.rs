@@ -48,10 +48,11 @@ impl Settings {
         (self.stamp_words(&Item::User(user.into())).skip(1)).any(|it| hash.starts_with(it))
     }
 
-    /// The users and keys of another node that are newer than ours, with their stamps.
+    /// The users, roles and keys of another node that are newer than ours, with their stamps.
     pub(crate) fn news_in(&self, record: Record) -> Record {
         let (theirs, mut news) = (BTreeMap::from_iter(record.entries), Record::default());
-        for (item, value) in (theirs.iter()).filter(|it| matches!(it.0, Item::Keys | Item::User(_)))
+        for (item, value) in
+            (theirs.iter()).filter(|it| matches!(it.0, Item::Keys | Item::Role(_) | Item::User(_)))
         {
             let name = stamp_of(item);
             if let Some(stamp) = theirs.get(&name)

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod passwords;
+mod roles;
 
 use alloc::boxed::Box;
 use alloc::format;
