@@ -167,6 +167,7 @@ const KEY_NOTES: &[(&str, &str)] = &[
 
 fn key_notes(command: &Command, spec: &KeySpec) -> Option<&'static str> {
     match spec.begin {
+        _ if command.is(flag::EXEC) => Some("The keys of the conditions, each after its keyword"),
         Begin::Unknown(None) => Some(
             "For the optional BY/GET keyword. It is marked 'unknown' because the key names derive from the content of the key we sort",
         ),

@@ -1,6 +1,7 @@
 //! Executes a command: resolves its name, checks the gates, runs or queues it, journals and counts it.
 
 use alloc::boxed::Box;
+use alloc::vec::Vec;
 
 use super::delivery::Delivery;
 use super::gates::Verdict;
@@ -225,7 +226,7 @@ fn begin_exec(
     let exec = request.command.filter(|(_, c)| c.is(flag::EXEC));
     exec.filter(|_| !session.is(alert::TRUSTED | alert::REPLICA))
         .is_some_and(|(number, _)| {
-            transaction::begin(state, session, now, (number, request.args[0]), start)
+            transaction::begin(state, session, now, (number, request.args), start)
         })
 }
 
@@ -244,11 +245,17 @@ pub(crate) fn end_exec(
         state.stats.commands[number].micros += micros;
     }
     let command = state.index.all()[number];
-    let word = transaction::end(ended, state, session);
+    let words = transaction::end(ended, state, session);
     crate::features::replication::demotion::after_transaction(state, session, now);
     count(&mut state.stats, session, number);
     if !state.sessions.monitors.is_empty() {
-        monitor::show(&mut Closing!(state), session, since, command, &[&word]);
+        monitor::show(
+            &mut Closing!(state),
+            session,
+            since,
+            command,
+            &Vec::from_iter(words.iter().map(|it| &it[..])),
+        );
     }
     // (Commands that were blocked on keys see the current time.)
     after_command(state, session, now, start);
@@ -305,10 +312,7 @@ pub(crate) fn reject(
         }
         // An EXEC that is refused discards its transaction.
         if command.is(flag::EXEC) {
-            let error = CommandError::showing(&[
-                b"EXECABORT Transaction discarded because of: ",
-                error.0.strip_prefix(b"ERR ").unwrap_or(&error.0),
-            ]);
+            let error = transaction::discarded(&error);
             discard(&mut Watching!(state), session);
             state.stats.error(&error.0);
             session.out.error(&error.0);

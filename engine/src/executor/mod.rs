@@ -10,6 +10,9 @@ mod blocking_tests;
 pub(crate) mod conditions;
 pub(crate) mod delivery;
 pub(crate) mod describe;
+#[cfg(test)]
+mod exec_condition_tests;
+pub(crate) mod exec_conditions;
 pub(crate) mod execute;
 pub(crate) mod field_upkeep;
 pub(crate) mod gates;

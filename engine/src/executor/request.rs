@@ -159,11 +159,14 @@ fn unknown_command(args: &[&[u8]]) -> CommandError {
     ])
 }
 
-/// The flags of a command for the gates; for a script, those that the script declares.
+/// The flags of a command for the gates; for a script, those that the script declares. With conditions, EXEC is a read.
 #[inline]
 pub(crate) fn effective_flags(scripts: &Scripts, command: &'static Command, args: &[&[u8]]) -> u32 {
     match command.is(flag::SCRIPT) {
         true => flags_of_script(scripts, command, args),
+        false if command.is(flag::EXEC) && super::exec_conditions::are_in(args) => {
+            command.flags & !(flag::LOADING | flag::STALE) | flag::READONLY
+        }
         false => command.flags,
     }
 }

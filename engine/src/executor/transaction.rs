@@ -8,7 +8,7 @@ use super::request::{Request, with_words};
 use super::server_state::{Conditions, Server, ServerState};
 use super::state::transaction::{Admission, Transaction};
 use super::table::{Command, flag};
-use super::{execute, replies};
+use super::{exec_conditions, execute, replies};
 use crate::acl::Context;
 use crate::client::{Multi, Queued, Session, Watched, alert};
 use crate::data::allowance::NO_MEMORY;
@@ -159,22 +159,26 @@ fn hash_first_key(
 
 /// Takes the transaction back, which has only read so far: it is executed again when its first write is prepared.
 pub(crate) fn postpone(transaction: Transaction, state: &mut ServerState, session: &mut Session) {
+    let request = KeptRequest::new(transaction.exec, &transaction.words());
     (transaction.reads.into_iter()).for_each(|(_, read)| read.abandon(&mut state.keyspace.store));
     session.out.truncate(transaction.start);
     take_back(state, session, transaction.multi, transaction.db);
     if let Some(write) = transaction.write {
-        let request = KeptRequest::new(transaction.exec, &[&transaction.word]);
         inner::prepare(&mut LongWork!(state), session, request, *write);
     }
 }
 
-/// Commits the transaction after its last command ([`execute::end_exec`] counts EXEC itself). Returns the word
-/// EXEC as the client wrote it, for MONITOR; empty if there are no monitors.
+/// Commits the transaction after its last command ([`execute::end_exec`] counts EXEC itself). Returns the words
+/// of EXEC as the client wrote them, for MONITOR; none if there are no monitors.
 pub(crate) fn end(
     mut transaction: Transaction,
     state: &mut ServerState,
     session: &mut Session,
-) -> Box<[u8]> {
+) -> Vec<Box<[u8]>> {
+    let words = match state.sessions.monitors.is_empty() {
+        true => Vec::new(),
+        false => transaction.words().into_iter().map(Box::from).collect(),
+    };
     commit(state, session);
     if !transaction.reads.is_empty() {
         let bytes_max = match state.is(Conditions::MAXMEMORY) && transaction.reads.len() > 1 {
@@ -188,10 +192,7 @@ pub(crate) fn end(
             bytes_max,
         );
     }
-    match state.sessions.monitors.is_empty() {
-        true => Box::default(),
-        false => transaction.word.as_slice().into(),
-    }
+    words
 }
 
 /// Makes a transaction that has only read a queued one again. (Keys that it has found expired stay deleted.)
@@ -217,14 +218,15 @@ pub(crate) fn begin(
     state: &mut ServerState,
     session: &mut Session,
     now: Now,
-    (exec, word): (usize, &[u8]),
+    (exec, args): (usize, &[&[u8]]),
     start: u64,
 ) -> bool {
     let aborted = (session.multi.as_ref()).is_none_or(|multi| multi.aborted);
-    if aborted || must_abort(state, session, now) {
+    if aborted || may_run(state, session, now, args) != Ok(true) {
         return false;
     }
-    let multi = take_queued(state, session, now);
+    monitor::show_late_multi(state, session, now);
+    let multi = take_queued(state, session, args);
     let mut commands = (multi.queue.iter()).map(|q| state.index.all()[usize::from(q.number)]);
     let is_plain = inner::is_plain(session) && commands.all(leaves_connection_alone);
     if !is_plain {
@@ -241,7 +243,8 @@ pub(crate) fn begin(
         start,
         interrupted: false,
         gone: None,
-        word: SmallVec::from(word),
+        word: SmallVec::from(args[0]),
+        conditions: args[1..].iter().copied().map(Box::from).collect(),
         multi,
         next: 0,
         last_key: None,
@@ -255,12 +258,11 @@ pub(crate) fn begin(
     true
 }
 
-/// Takes the commands of a transaction that is about to end, and notes what kinds there are. The outcome of WATCH shows
-/// data, too.
-fn take_queued(state: &mut ServerState, session: &mut Session, now: Now) -> Box<Multi> {
-    monitor::show_late_multi(state, session, now);
+/// Takes the commands of a transaction that is about to end, and notes what kinds there are. The outcome of WATCH and of
+/// conditions shows data, too.
+fn take_queued(state: &mut ServerState, session: &mut Session, args: &[&[u8]]) -> Box<Multi> {
     let multi = session.multi.take().unwrap_or_default();
-    let watched = match session.watched.is_empty() {
+    let watched = match session.watched.is_empty() && !exec_conditions::are_in(args) {
         true => 0,
         false => flag::READONLY,
     };
@@ -272,6 +274,29 @@ fn take_queued(state: &mut ServerState, session: &mut Session, now: Now) -> Box<
         slots: None,
     };
     multi
+}
+
+/// Whether no watched key has changed, and the conditions of this EXEC hold.
+#[inline]
+fn may_run(
+    state: &ServerState,
+    session: &Session,
+    now: Now,
+    args: &[&[u8]],
+) -> Result<bool, CommandError> {
+    match exec_conditions::are_in(args) {
+        _ if must_abort(state, session, now) => Ok(false),
+        true => exec_conditions::hold(state, session.db, now, args),
+        false => Ok(true),
+    }
+}
+
+/// The reply to an EXEC that fails for this reason.
+pub(super) fn discarded(error: &CommandError) -> CommandError {
+    CommandError::showing(&[
+        b"EXECABORT Transaction discarded because of: ",
+        error.0.strip_prefix(b"ERR ").unwrap_or(&error.0),
+    ])
 }
 
 /// Whether a watched key has changed. Also true if the user has lost permission to read a watched key, so that EXEC
@@ -289,21 +314,23 @@ fn must_abort(state: &ServerState, session: &Session, now: Now) -> bool {
 }
 
 /// `EXEC` of a transaction that runs in a single step. <https://redis.io/commands/exec/>
-pub(crate) fn exec(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+pub(crate) fn exec(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if !s.session.is(alert::MULTI) {
         return Err(CommandError::fixed("ERR EXEC without MULTI"));
     }
-    let multi = take_queued(s.state, s.session, s.now);
-    let changed = must_abort(s.state, s.session, s.now);
+    monitor::show_late_multi(s.state, s.session, s.now);
+    let multi = take_queued(s.state, s.session, args);
+    let verdict = may_run(s.state, s.session, s.now, args);
     // Unwatch first: the transaction's own changes do not matter.
     execute::unwatch(&mut Watching!(s.state), s.session);
-    if multi.aborted || changed {
+    if multi.aborted || verdict != Ok(true) {
         execute::discard(&mut Watching!(s.state), s.session);
         if multi.aborted {
             return Err(CommandError::fixed(
                 "EXECABORT Transaction discarded because of previous errors.",
             ));
         }
+        verdict.map_err(|error| discarded(&error))?;
         s.session.out.null_array();
         return Ok(());
     }

@@ -2,9 +2,9 @@
 
 use crate::commands::{client, connection};
 use crate::executor::table::Handler::{Container, Server};
-use crate::executor::table::key::{NOT_KEY, RO};
-use crate::executor::table::{Command, at, commands, span};
-use crate::executor::transaction;
+use crate::executor::table::key::{ACCESS, NOT_KEY, RO};
+use crate::executor::table::{Command, at, commands, span, unknown};
+use crate::executor::{exec_conditions, transaction};
 use crate::features::cluster::commands as cluster;
 use crate::features::replication::commands as replication;
 use crate::features::{pubsub, tracking};
@@ -102,8 +102,9 @@ pub(super) static CLIENT: &[Command] = &commands! {
 pub(super) static TRANSACTION: &[Command] = &commands! {
     "multi" 1 [NOSCRIPT LOADING STALE FAST ALLOW_BUSY UNQUEUED] [FAST TRANSACTION] [] [BEGINS_TRANSACTION] Server(transaction::multi)
         => "1.2.0" "transactions" "O(1)" "Begins a transaction." "";
-    "exec" 1 [NOSCRIPT LOADING STALE SKIP_SLOWLOG EXEC UNQUEUED] [SLOW TRANSACTION] [] [] Server(transaction::exec)
-        => "1.2.0" "transactions" "O(N), the sum of the commands queued." "Runs a transaction." "";
+    "exec" -1 [NOSCRIPT LOADING STALE SKIP_SLOWLOG NO_MANDATORY_KEYS MOVABLE_KEYS EXEC UNQUEUED] [SLOW TRANSACTION] [unknown(RO | ACCESS)] [] Server(transaction::exec), exec_conditions::keys
+        => "1.2.0" "transactions" "O(N), the sum of the commands queued." "Runs a transaction. If a condition does not hold, it replies with null instead."
+        "[<condition: <ifeq: IFEQ key=key#0 value> | <ifne: IFNE key=key#0 value> | <nx: NX key=key#0> | <xx: XX key=key#0>> [condition ...]]";
     "discard" 1 [NOSCRIPT LOADING STALE FAST ALLOW_BUSY UNQUEUED] [FAST TRANSACTION] [] [] Server(transaction::discard)
         => "2.0.0" "transactions" "O(N) with N commands queued." "Drops a transaction with all that it has queued." "";
     "watch" -2 [NOSCRIPT LOADING STALE FAST ALLOW_BUSY UNQUEUED] [FAST TRANSACTION] [span(1, -1, 1, RO)] [WATCHES] Server(transaction::watch)

@@ -38,6 +38,8 @@ pub(crate) struct Transaction {
     /// The session, if its connection was closed meanwhile: the transaction is completed nevertheless.
     pub gone: Option<Box<Session>>,
     pub(crate) word: SmallVec<u8, 8>,
+    /// The words after EXEC.
+    pub(crate) conditions: Vec<Box<[u8]>>,
     pub(crate) multi: Box<Multi>,
     pub(crate) next: usize,
     /// The index of the last command whose first key was hashed, and the hash.
@@ -57,6 +59,12 @@ pub(crate) struct Transaction {
 }
 
 impl Transaction {
+    /// EXEC and its conditions, as the client has sent them.
+    pub(crate) fn words(&self) -> Vec<&[u8]> {
+        let conditions = self.conditions.iter().map(|word| &word[..]);
+        Vec::from_iter([&self.word[..]].into_iter().chain(conditions))
+    }
+
     /// The last command that was executed.
     pub(crate) fn last(&self) -> Option<&Queued> {
         self.multi.queue.get(self.next.checked_sub(1)?)

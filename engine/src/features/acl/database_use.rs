@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 
 use crate::acl::DatabaseUse;
+use crate::executor::exec_conditions;
 use crate::executor::table::{Command, Properties, category, flag, key};
 use crate::value::number::parse_i64;
 
@@ -36,6 +37,8 @@ pub(crate) fn databases(
     };
     let own = match uses_all(command, args) {
         true => Some(None),
+        // (Each queued command is checked by itself.)
+        false if command.is(flag::EXEC) && !exec_conditions::are_in(args) => None,
         false => uses_current(command).then_some(Some(current as u32)),
     };
     uses.extend(own.map(|number| DatabaseUse { at: 0, number }));

@@ -139,6 +139,7 @@ pub(crate) fn redirect(
     if command.is(flag::EXEC) {
         let multi = session.multi.as_ref()?;
         flags |= multi.flags & flag::WRITE;
+        keys.add(command, request.args.len(), |i| request.args[i], None);
         for queued in &multi.queue {
             let command = *cx.index.all().get(usize::from(queued.number))?;
             let word = |i: usize| queued.args[i].of(&queued.request);

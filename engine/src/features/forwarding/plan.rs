@@ -103,7 +103,7 @@ pub(super) fn of(
                 .multi
                 .as_deref()
                 .expect("it was checked as a transaction");
-            let (part, slot) = transaction(cx, multi, watched)?;
+            let (part, slot) = transaction(cx, multi, (args, slot), watched)?;
             if session.watched.iter().any(|key| slot_of(&key.key) != slot) {
                 return Err(CROSS_SLOT);
             }
@@ -209,13 +209,15 @@ pub(super) fn name_with_script(command: &Command) -> &'static [u8] {
     }
 }
 
-/// A whole transaction, with its slot. `watched` is the slot of the keys which the client watches on another node.
+/// A whole transaction, with its slot. `exec` has the words of EXEC, and `slot` is that of their first key. `watched` is the slot of
+/// the keys which the client watches on another node.
 fn transaction(
     cx: &Planning<'_>,
     multi: &Multi,
+    (exec, mut slot): (&[&[u8]], Option<u16>),
     watched: Option<u16>,
 ) -> Result<(Part, u16), CommandError> {
-    let (mut commands, mut slot, mut with_keys) = (Vec::new(), None, 0);
+    let (mut commands, mut with_keys) = (Vec::new(), usize::from(slot.is_some()));
     write_command(&mut commands, &[b"MULTI"]);
     for queued in &multi.queue {
         let command = cx.index.all()[usize::from(queued.number)];
@@ -238,7 +240,7 @@ fn transaction(
                 .unwrap_or(&queued.request),
         );
     }
-    write_command(&mut commands, &[b"EXEC"]);
+    write_command(&mut commands, &[&[&b"EXEC"[..]], &exec[1..]].concat());
     let slot = slot
         .or(watched)
         .filter(|slot| watched.is_none_or(|watched| watched == *slot));

@@ -9,6 +9,7 @@ use crate::client::{Scope, Session, Subscriptions, Until, alert};
 use crate::cluster::Cluster;
 use crate::config::Config;
 use crate::data::error::CommandError;
+use crate::executor::exec_conditions;
 use crate::executor::gates::{LOADING, READ_ONLY, Verdict};
 use crate::executor::request::{effective_flags, queued_commands, queued_requests};
 use crate::executor::server_state::{Conditions, Pauses};
@@ -230,7 +231,8 @@ pub(crate) fn check(
             let watches = is_watching.then_some(Need::Leader);
             let has_debug = multi.flags & flag::ADMIN != 0
                 && queued_requests(cx.index, session).any(|(queued, args)| debugs(queued, &args));
-            let others = watches.or(has_debug.then_some(Need::Data));
+            let reads = has_debug || exec_conditions::are_in(args);
+            let others = watches.or(reads.then_some(Need::Data));
             (needs.chain(others).max()?, multi.flags)
         }
         Some(_) if command.is(flag::UNQUEUED) => return None,
@@ -312,6 +314,7 @@ pub(crate) fn check_shard(
     let need = match command.is(flag::EXEC) {
         true => queued_commands(cx.index, cx.scripts, session)
             .map(need)
+            .chain(exec_conditions::are_in(args).then_some(Need::Data))
             .max(),
         false => Some(need((command, effective_flags(cx.scripts, command, args)))),
     };

@@ -17,6 +17,7 @@ use super::used_keys::{add_command, each_use, names_all_it_uses};
 use crate::client::{Blocked, Holder, Session, alert};
 use crate::config::Config;
 use crate::data::keyspace::Keyspace;
+use crate::executor::exec_conditions;
 use crate::executor::locks::Locking;
 use crate::executor::server_state::Conditions;
 use crate::executor::state::key_locks::{KeyLocks, Use};
@@ -136,6 +137,10 @@ fn keys_to_lock(cx: &Interleaver<'_>, begun: &Begun) -> UsedKeys {
             } else {
                 reserve(&mut keys, queued.number.into(), &words);
             }
+        }
+        let words = transaction.words();
+        for (at, _) in exec_conditions::keys(&words).unwrap_or_default() {
+            keys.add(hasher.hash(words[at.start]), Use::Read);
         }
         let session = transaction
             .gone

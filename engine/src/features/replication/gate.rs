@@ -5,6 +5,7 @@ use smallvec::SmallVec;
 use super::state::unacknowledged::UnacknowledgedKeys;
 use crate::client::{ReplyWait, Session};
 use crate::data::keyspace::Keyspace;
+use crate::executor::exec_conditions;
 use crate::executor::server_state::Conditions;
 use crate::executor::state::suspended::Suspended;
 use crate::executor::state::view::view;
@@ -55,6 +56,7 @@ fn shows_only_acknowledged(
     match &session.multi {
         Some(multi) if command.is(flag::EXEC) => {
             session.watched.is_empty()
+                && !exec_conditions::are_in(args)
                 && multi.queue.iter().all(|queued| {
                     let command = cx.index.all()[usize::from(queued.number)];
                     let args = queued.args.iter().map(|arg| arg.of(&queued.request));

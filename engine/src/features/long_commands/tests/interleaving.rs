@@ -108,6 +108,30 @@ fn a_script_gets_the_error_of_a_read_in_steps() {
 }
 
 #[test]
+fn the_key_of_a_condition_is_not_written_while_its_transaction_is_suspended() {
+    let mut e = filled(10, 200);
+    let client = join(&mut e, 1);
+    for line in ["MULTI", "INCR k1", STORE, "EXEC NX lock"] {
+        ask(&mut e, client, line);
+    }
+    assert_eq!(ask(&mut e, conn(), "INCR k9"), ":10");
+    assert_eq!(ask(&mut e, conn(), "SET lock 1"), "");
+    assert_eq!(finish(&mut e, client), "*2 :2 :300");
+}
+
+#[test]
+fn a_transaction_that_is_postponed_for_its_first_write_checks_its_conditions_again() {
+    let mut e = filled(10, 200);
+    let client = join(&mut e, 1);
+    for line in ["MULTI", STORE, "EXEC NX lock"] {
+        ask(&mut e, client, line);
+    }
+    assert_eq!(ask(&mut e, conn(), "SET lock 1"), "+OK");
+    assert_eq!(finish(&mut e, client), "*-1");
+    assert_eq!(ask(&mut e, conn(), "EXISTS d"), ":0");
+}
+
+#[test]
 fn only_commands_that_conflict_wait() {
     let pass = [
         "PING",

@@ -79,6 +79,8 @@ fn idle_values_are_compressed_with_a_trained_dictionary() {
     let saved: u64 = node.info("compression_saved_bytes").parse().unwrap();
     assert!(saved.abs_diff(before - MemoryUse!(node.engine.state).used()) < saved / 10);
     assert_eq!(node.run("DEBUG DIGEST"), digest);
+    node.run("MULTI");
+    assert_eq!(node.run(&format!("EXEC IFEQ k7 '{}'", record(0, 7))), "*0");
     // One pass through all keys expands none.
     assert!((0..1000).all(|n| holds(&mut node, 0, n)));
     node.advance(200);

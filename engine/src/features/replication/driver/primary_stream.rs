@@ -375,7 +375,7 @@ fn apply_with_rests(state: &mut ServerState, stream: &mut Session, now: Now, exe
     stream.set(alert::MULTI, false);
     session.multi = Some(multi);
     session.set(alert::MULTI, true);
-    transaction::begin(state, &mut session, now, (exec, b"EXEC"), 0);
+    transaction::begin(state, &mut session, now, (exec, &[b"EXEC"]), 0);
     rest::begin_for_transaction(&mut state.suspended, &mut state.conditions, &mut session);
     let transaction = state.suspended.transaction.as_mut();
     transaction.expect("it watches no keys").gone = Some(session);

@@ -55,8 +55,8 @@ impl State {
         let queued = self.in_transaction() && reply.bytes() == Some(b"QUEUED");
         self.has_pending_work |= queued;
         match (words::name(command).as_str(), args, reply) {
-            ("exec", [], Value::Array(_)) => self.end_transaction(true),
-            ("exec", [], _) if self.in_transaction() => self.end_transaction(false),
+            ("exec", _, Value::Array(_)) => self.end_transaction(true),
+            ("exec", _, _) if self.in_transaction() => self.end_transaction(false),
             (_, _, Value::Error(_)) => {}
             ("select", [db], _) => self.db = words::number(db).unwrap_or(self.db),
             _ if queued => {}
