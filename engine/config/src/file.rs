@@ -430,7 +430,8 @@ fn is_obsolete(name: &[u8], value: &[u8]) -> bool {
     match name {
         b"gopher-enabled" | b"vm-enabled" => value.eq_ignore_ascii_case(b"no"),
         b"persistence-available" => value.eq_ignore_ascii_case(b"yes"),
-        b"glueoutputbuf"
+        b"events-per-io-thread"
+        | b"glueoutputbuf"
         | b"hash-max-zipmap-entries"
         | b"hash-max-zipmap-value"
         | b"heapdir"

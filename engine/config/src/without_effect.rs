@@ -7,6 +7,7 @@ use crate::{Config, Directive};
 const NO_FORK: &str = "there are no child processes";
 const NO_SLICES: &str = "arrays are trees, and only ARINFO speaks of slices";
 const WITHOUT_LAG: &str = "slots change hands when their target has caught up";
+const NO_COPIES: &str = "the server chooses which values it sends without a copy";
 const NO_RDMA: &str = "RDMA is not supported";
 const ONE_THREAD: &str = "all commands run on one thread";
 const READ_AHEAD: &str = "up to 32 requests are read ahead, and their keys prefetched";
@@ -40,15 +41,33 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
     ("array-sparse-kmin", NO_SLICES),
     ("bgsave-cpulist", NO_FORK),
     (
+        "cluster-message-gossip-perc",
+        "the server chooses how many nodes a message tells of",
+    ),
+    (
         "cluster-shard-failover",
         "shards elect their primaries with group-shards, and yes needs that",
     ),
     ("cluster-slot-migration-handoff-max-lag-bytes", WITHOUT_LAG),
     (
+        "cluster-slot-migration-max-archived-tasks",
+        "cluster-slot-migration-log-max-len says that",
+    ),
+    (
+        "cluster-slot-migration-sync-buffer-drain-timeout",
+        WITHOUT_LAG,
+    ),
+    (
+        "config-rewrite-source-aware",
+        "CONFIG REWRITE never repeats what included files say",
+    ),
+    (
         "crash-memcheck-enabled",
         "the report of a crash tests no memory: use memtest86 for that",
     ),
+    ("debug-context", "it is only a note for tests"),
     ("dynamic-hz", "timers are exact at any number of clients"),
+    ("enable-debug-assert", "cheap assertions are always on"),
     (
         "extended-redis-compatibility",
         "the server always calls itself Redis",
@@ -85,6 +104,10 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
         "key-memory-histograms",
         "INFO counts keys by their number of elements only",
     ),
+    (
+        "lazyexpire-nested-arbitrary-keys",
+        "the server chooses when expired keys are deleted",
+    ),
     ("lazyfree-lazy-user-del", FREED_IN_STEPS),
     ("lazyfree-lazy-user-flush", FREED_IN_STEPS),
     ("locale-collate", "text is ordered by its bytes"),
@@ -93,6 +116,9 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
         "lua-enable-deprecated-api",
         "scripts never get getfenv, setfenv and newproxy",
     ),
+    ("min-io-threads-avoid-copy-reply", NO_COPIES),
+    ("min-string-size-avoid-copy-reply", NO_COPIES),
+    ("min-string-size-avoid-copy-reply-threaded", NO_COPIES),
     ("off-cpu-tracking", "the slow log has no CPU times"),
     ("prefetch-batch-max-size", READ_AHEAD),
     (

@@ -8,6 +8,9 @@ subject! {
     maxclients_reserved: u32 = 0, "maxclients-reserved" => Rule::range(0, u32::MAX as i128), [UNLISTED];
     /// The addresses and networks whose clients may use `maxclients-reserved`.
     priority_subnets: Networks = Networks::default(), "priority-subnets", [MULTI | UNLISTED];
+    min_io_threads_avoid_copy_reply: u32 = 7, "min-io-threads-avoid-copy-reply" => COUNT, [HIDDEN];
+    min_string_size_avoid_copy_reply: u32 = 16_384, "min-string-size-avoid-copy-reply" => COUNT, [HIDDEN];
+    min_string_size_avoid_copy_reply_threaded: u32 = 65_536, "min-string-size-avoid-copy-reply-threaded" => COUNT, [HIDDEN];
     priority_preemptive_poll_interval_us: u32 = 2000, "priority-preemptive-poll-interval-us" => COUNT, [UNLISTED];
     // A percentage is stored as a negative number.
     /// The most memory that all clients may use together; beyond it, those that use most are disconnected. A percentage is

@@ -81,6 +81,11 @@ subject! {
         "cluster-config-save-behavior", [UNLISTED];
     /// How many ended migrations of slots the node remembers for their status.
     cluster_slot_migration_log_max_len: u64 = 1000, "cluster-slot-migration-log-max-len" => LONG, [UNLISTED];
+    cluster_slot_migration_max_archived_tasks: u32 = 32, "cluster-slot-migration-max-archived-tasks"
+        => Rule::range(1, INT_MAX), [HIDDEN];
+    cluster_slot_migration_sync_buffer_drain_timeout: u64 = 60_000, "cluster-slot-migration-sync-buffer-drain-timeout"
+        => LONG, [HIDDEN];
+    cluster_message_gossip_perc: u32 = 10, "cluster-message-gossip-perc" => Rule::range(1, 100), [HIDDEN];
     slot_migration_max_failover_repl_bytes: i64 = 0, "slot-migration-max-failover-repl-bytes"
         => Rule::range(-1, LONG_MAX), [UNLISTED];
     cluster_slot_migration_handoff_max_lag_bytes: u64 = 1 << 20, "cluster-slot-migration-handoff-max-lag-bytes"

@@ -39,7 +39,7 @@ subject! {
     hotkeys_window_seconds: u32 = 1, "hotkeys-window-seconds" => Rule::range(1, 300), [UNLISTED];
 
     ["Scripts and shutdown"]
-    lua_enable_deprecated_api: bool = false, "lua-enable-deprecated-api", [IMMUTABLE | HIDDEN];
+    lua_enable_deprecated_api: bool = false, "lua-enable-deprecated-api" / "lua-enable-insecure-api", [IMMUTABLE | HIDDEN];
     /// Milliseconds for which a script may run before other clients get `BUSY`, and `SCRIPT KILL` can end it.
     busy_reply_threshold: u64 = 5000, "busy-reply-threshold" / "lua-time-limit" => LONG;
     /// Seconds for which a shutdown waits for replicas to catch up.

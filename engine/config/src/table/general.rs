@@ -81,4 +81,8 @@ subject! {
     vset_force_single_threaded_execution: bool = false, "vset-force-single-threaded-execution";
     lookahead: u32 = 16, "lookahead" => Rule::range(1, INT_MAX);
     prefetch_batch_max_size: u32 = 16, "prefetch-batch-max-size" => Rule::range(0, 128), [UNLISTED];
+    config_rewrite_source_aware: bool = false, "config-rewrite-source-aware", [IMMUTABLE | HIDDEN];
+    debug_context: String = text(""), "debug-context", [HIDDEN];
+    enable_debug_assert: bool = false, "enable-debug-assert", [IMMUTABLE | HIDDEN];
+    lazyexpire_nested_arbitrary_keys: bool = true, "lazyexpire-nested-arbitrary-keys", [HIDDEN];
 }
