@@ -299,6 +299,17 @@ impl Config {
             || self.cluster_rebalance == ClusterRebalance::Load
     }
 
+    /// The bytes that a limit of a size or a share of `maxmemory` stands for; `None` if it limits nothing.
+    pub fn bytes_of_limit(&self, limit: i64) -> Option<u64> {
+        match limit {
+            1.. => Some(limit.unsigned_abs()),
+            _ if limit == 0 || self.maxmemory == 0 => None,
+            percents => Some(
+                (u128::from(self.maxmemory) * u128::from(percents.unsigned_abs()) / 100) as u64,
+            ),
+        }
+    }
+
     /// Whether a client may set protected directives; `local`: it connects from this host.
     pub fn protected_configs_allowed(&self, local: bool) -> bool {
         self.enable_protected_configs.allows(local)

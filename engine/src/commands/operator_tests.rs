@@ -627,3 +627,34 @@ fn info_in_a_large_transaction_reports_no_negative_memory() {
     let info = run(&mut engine, "EXEC");
     assert!(info.contains("mem_not_counted_for_evict:0"), "{info}");
 }
+
+#[test]
+fn maxmemory_scripts_evicts_only_the_older_scripts_of_eval() {
+    for limit in [
+        "maxmemory-scripts 2500",
+        "maxmemory-scripts 1% maxmemory 250000 maxmemory-policy allkeys-lru",
+    ] {
+        let mut engine = engine();
+        assert_eq!(run(&mut engine, &format!("CONFIG SET {limit}")), "+OK");
+        let body = |n: usize| format!("return {n} --{}", "x".repeat(700));
+        run(&mut engine, &format!("SCRIPT LOAD '{}'", body(0)));
+        for n in [1, 2, 1, 3] {
+            assert_eq!(
+                run(&mut engine, &format!("EVAL '{}' 0", body(n))),
+                format!(":{n}")
+            );
+        }
+        let cache = &engine.state.scripts.cache;
+        let is_kept = |n| {
+            cache
+                .get(&crate::script::sha1hex(body(n).as_bytes()))
+                .is_some()
+        };
+        assert_eq!(
+            [0, 1, 2, 3].map(is_kept),
+            [true, true, false, true],
+            "{limit}"
+        );
+        assert_eq!(engine.state.stats.evicted_scripts, 1);
+    }
+}

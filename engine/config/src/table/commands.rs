@@ -42,6 +42,9 @@ subject! {
     lua_enable_deprecated_api: bool = false, "lua-enable-deprecated-api" / "lua-enable-insecure-api", [IMMUTABLE | HIDDEN];
     /// Milliseconds for which a script may run before other clients get `BUSY`, and `SCRIPT KILL` can end it.
     busy_reply_threshold: u64 = 5000, "busy-reply-threshold" / "lua-time-limit" => LONG;
+    /// The most that cached scripts may take, as a size or a share of `maxmemory`; 0 for no limit. A new script from `EVAL`
+    /// evicts the least recently used ones beyond it, but none from `SCRIPT LOAD`.
+    maxmemory_scripts: i64 = 0, "maxmemory-scripts" => Rule::range(-100, LONG_MAX).with_unit(Unit::MemoryOrPercent), [UNLISTED];
     /// Seconds for which a shutdown waits for replicas to catch up.
     shutdown_timeout: u32 = 10, "shutdown-timeout" => COUNT;
     /// The options of `SHUTDOWN` that SIGINT uses: `default`, or some of `save`, `nosave`, `now`, `force`, `safe` and

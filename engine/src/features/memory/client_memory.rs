@@ -34,14 +34,7 @@ view! {
 
 /// How many bytes all clients together may use; `None` if unlimited.
 fn limit(config: &Config) -> Option<u64> {
-    let bytes = match config.maxmemory_clients {
-        0 => return None,
-        bytes if bytes > 0 => bytes as u64,
-        _ if config.maxmemory == 0 => return None,
-        percents => {
-            (u128::from(config.maxmemory) * u128::from(percents.unsigned_abs()) / 100) as u64
-        }
-    };
+    let bytes = config.bytes_of_limit(config.maxmemory_clients)?;
     Some(bytes.max(LIMIT_MIN))
 }
 

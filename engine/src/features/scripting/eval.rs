@@ -97,18 +97,23 @@ fn run(
     scripting::run(executor, s.session, s.now, &call)
 }
 
-/// Compiles a script that came with EVAL. If there are many of those, the least recently used one is removed.
+/// Compiles a script that came with EVAL. If those are many or large, the least recently used ones are removed.
 fn compile_for_eval(
     executor: &mut Executor<'_>,
     sha: &Sha,
     body: &[u8],
 ) -> Result<Rc<Script>, CommandError> {
+    let config = executor.config();
+    let bytes_max = config
+        .bytes_of_limit(config.maxmemory_scripts)
+        .unwrap_or(u64::MAX);
     let scripts = executor.own_mut();
     let script = compile(scripts, sha, body)?;
-    if let Some(gone) = scripts.cache.make_evictable(sha, &script) {
+    let gone = scripts.cache.make_evictable(sha, &script, bytes_max);
+    if !gone.is_empty() {
         let vm = scripts.vm(Kind::Eval)?;
-        let _ready = vm.start(Job::Forget(alloc::vec![gone.function]));
-        executor.stats_mut().evicted_scripts += 1;
+        let _ready = vm.start(Job::Forget(gone.iter().map(|it| it.function).collect()));
+        executor.stats_mut().evicted_scripts += gone.len() as u64;
     }
     Ok(script)
 }

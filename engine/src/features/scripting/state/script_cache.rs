@@ -5,6 +5,7 @@
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
+use alloc::vec::Vec;
 use core::cell::Cell;
 
 use crate::script::Sha;
@@ -70,18 +71,24 @@ impl Cache {
         self.scripts.insert(sha, script);
     }
 
-    /// Makes a script that was just added evictable, since it came with EVAL. Returns the script that was evicted for
-    /// it, if any.
-    pub(crate) fn make_evictable(&mut self, sha: &Sha, script: &Script) -> Option<Rc<Script>> {
-        let oldest = match self.by_use.len() {
-            EVAL_SCRIPTS_MAX.. => self.by_use.pop_first(),
-            _ => None,
-        };
+    /// Makes a script that was just added evictable, since it came with EVAL. Returns the older ones that were evicted for it,
+    /// because there were too many, or all took more than `bytes_max`.
+    pub(crate) fn make_evictable(
+        &mut self,
+        sha: &Sha,
+        script: &Script,
+        bytes_max: u64,
+    ) -> Vec<Rc<Script>> {
+        let mut evicted = Vec::new();
+        while (self.by_use.len() >= EVAL_SCRIPTS_MAX || self.bytes as u64 > bytes_max)
+            && let Some((_, oldest)) = self.by_use.pop_first()
+            && let Some(gone) = self.scripts.remove(&oldest)
+        {
+            self.bytes -= gone.body.len() + oldest.len();
+            evicted.push(gone);
+        }
         self.note_use(sha, script);
-        let (_, oldest) = oldest?;
-        let gone = self.scripts.remove(&oldest)?;
-        self.bytes -= gone.body.len() + oldest.len();
-        Some(gone)
+        evicted
     }
 
     /// Records that a script is used.
