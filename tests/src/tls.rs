@@ -205,6 +205,12 @@ impl TlsConn {
         }
     }
 
+    /// Waits for the end; true if the server has refused the connection by an alert.
+    pub fn gets_alert(&mut self) -> bool {
+        let ended = self.stream.read_to_end(&mut Vec::new());
+        ended.is_err_and(|error| error.kind() == io::ErrorKind::InvalidData)
+    }
+
     /// Sends close_notify, and keeps the socket open.
     pub fn finish(&mut self) {
         self.stream.conn.send_close_notify();

@@ -404,6 +404,97 @@ fn replication_over_tls() {
 }
 
 #[test]
+fn a_server_that_lacks_the_expected_name_is_refused() {
+    let authority = Authority::new();
+    for name in ["db.inner.example", "other.example"] {
+        authority.issue(name);
+    }
+    let [port, bus, unused] = [(); 3].map(|()| free_port());
+    let launch = authority.serve(subject(), "db.inner.example", port);
+    let _target = launch.start();
+    let source = authority
+        .serve(subject(), "other.example", unused)
+        .set("cluster-enabled", "yes")
+        .set("cluster-port", &bus.to_string())
+        .set("tls-cluster", "yes")
+        .start();
+    source.ok("CLUSTER ADDSLOTSRANGE 0 16383");
+    until(SOON * 2, "the cluster works", || {
+        source.run("SET k v").text() == "OK"
+    });
+    // A node that accepts the certificate closes the link for the garbage, and one that does not sends an alert.
+    let is_refused_on_bus = |name| {
+        let mut peer = authority
+            .connect(bus, Some((&authority, name)))
+            .expect("a handshake");
+        peer.send_raw(&[b'x'; 100]);
+        peer.gets_alert()
+    };
+    for (names, fits) in [
+        ("db.inner.example", true),
+        ("x.example DB.inner.example", true),
+        (".inner.example", true),
+        ("inner.example", false),
+        (".db.inner.example", false),
+        (".ner.example", false),
+        ("", true),
+    ] {
+        let set = source
+            .conn()
+            .cmd(&["CONFIG", "SET", "tls-expected-peer-name", names]);
+        assert_eq!(set.text(), "OK");
+        assert_eq!(is_refused_on_bus("db.inner.example"), !fits, "{names}");
+        // Clients are not concerned.
+        assert!(authority.connect(unused, None).is_ok());
+    }
+    for invalid in [" ", "127.0.0.1", "::1", "*.example", "."] {
+        let set = source
+            .conn()
+            .cmd(&["CONFIG", "SET", "tls-expected-peer-name", invalid]);
+        assert!(set.text().contains("must be host names"), "{invalid}");
+    }
+    let migrate = format!("MIGRATE 127.0.0.1 {port} k 0 5000 COPY REPLACE");
+    source.ok("CONFIG SET tls-expected-peer-name other.example");
+    assert!(source.run(&migrate).text().starts_with("IOERR"));
+    source.ok("CONFIG SET tls-expected-peer-name .example");
+    assert!(!source.run(&migrate).text().starts_with("IOERR"));
+}
+
+#[test]
+fn a_client_that_cannot_verify_the_certificate_is_shown_the_alternative_one() {
+    let authority = Authority::new();
+    authority.issue("server");
+    let (cert, key) = (authority.file("alt.crt"), authority.file("alt.key"));
+    let openssl = |line: String| {
+        let mut command = std::process::Command::new("openssl");
+        let output = command.args(line.split(' ')).output().expect("openssl");
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    };
+    openssl(format!(
+        "req -x509 -newkey ed25519 -nodes -subj /CN=alternative -keyout {key} -out {cert}"
+    ));
+    let port = free_port();
+    let server = authority.serve(subject(), "server", port).start();
+    let shown = |schemes| {
+        openssl(format!(
+            "s_client -connect 127.0.0.1:{port} -sigalgs {schemes}"
+        ))
+    };
+    assert!(!shown("ed25519").contains("subject="));
+    let half = server.run(&format!("CONFIG SET tls-alt-cert-file {cert}"));
+    assert!(half.text().starts_with("ERR"), "{half:?}");
+    server.ok(&format!(
+        "CONFIG SET tls-alt-cert-file {cert} tls-alt-key-file {key}"
+    ));
+    assert!(shown("ed25519").contains("alternative"));
+    let both = shown("ed25519:ecdsa_secp256r1_sha256:ecdsa_secp384r1_sha384");
+    assert!(
+        both.contains("Test authority") && !both.contains("alternative"),
+        "{both}"
+    );
+}
+
+#[test]
 fn replication_over_tls_works_with_redis() {
     let (Some(primary), Some(replica)) = (oracle(), oracle()) else {
         return;

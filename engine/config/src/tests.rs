@@ -406,7 +406,7 @@ fn tuning_of_newer_servers_is_reported_and_protection_is_never_ignored() {
         "preload-file aof:/a/../b.aof",
         "group a:1,b:1,c:1\npreload-file rdb:/a.rdb",
         "repl-throttling-enabled yes",
-        "tls-expected-peer-name a",
+        "tls-expected-peer-name 10.0.0.1",
     ] {
         assert!(load(line).is_err(), "{line}");
     }

@@ -12,7 +12,7 @@ use std::collections::{HashMap, HashSet};
 const GROUP_LABEL: &str = "reprise-passwords";
 
 /// The words that announce a password, in any case: commands, options, directives and a header of HTTP.
-const WORDS: [&str; 13] = [
+const WORDS: [&str; 14] = [
     "auth",
     "auth-pass",
     "auth2",
@@ -24,6 +24,7 @@ const WORDS: [&str; 13] = [
     "requirepass",
     "sentinel-pass",
     "setuser",
+    "tls-alt-key-file-pass",
     "tls-client-key-file-pass",
     "tls-key-file-pass",
 ];

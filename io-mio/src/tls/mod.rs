@@ -13,6 +13,7 @@
 //! Differences to OpenSSL: there is no TLS 1.0 and 1.1, and there are no cipher suites without forward secrecy or with
 //! finite-field Diffie-Hellman (so `tls-dh-params-file` has no effect).
 
+mod identities;
 mod sessions;
 mod stream;
 mod watch;
@@ -21,6 +22,7 @@ pub(crate) use stream::TlsStream;
 pub(crate) use watch::FileWatch;
 
 use crate::log::Logger;
+use identities::Identities;
 use reprise_engine::config::{Config, TlsAuthClients};
 use reprise_engine::{CertificateReport, CertificatesReport};
 use reprise_tls::verify::{ClientVerifier, ServerVerifier};
@@ -30,7 +32,7 @@ use rustls::crypto::CryptoProvider;
 use rustls::pki_types::ServerName;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoClientAuth, NoServerSessionStorage};
-use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::sign::CertifiedKey;
 use rustls::{
     ClientConfig, ClientConnection, Error, ServerConfig, ServerConnection,
     SupportedProtocolVersion, version,
@@ -112,27 +114,35 @@ fn load(config: &Config, log: &Logger) -> Result<Tls, String> {
              the root, or trust an intermediate authority alone: openssl x509 -addtrust anyExtendedKeyUsage -in FILE",
         );
     }
-    let ours = identity(
-        &provider,
-        &authorities,
-        &config.tls_cert_file,
-        &config.tls_key_file,
-        &config.tls_key_file_pass,
-    )?;
-    let as_client =
-        if config.tls_client_cert_file.is_empty() || config.tls_client_key_file.is_empty() {
-            Arc::clone(&ours)
-        } else {
-            identity(
-                &provider,
-                &authorities,
-                &config.tls_client_cert_file,
-                &config.tls_client_key_file,
-                &config.tls_client_key_file_pass,
-            )?
-        };
+    let read = |cert: &str, key: &str, password: &[u8]| {
+        identity(&provider, &authorities, cert, key, password)
+    };
+    let ours = Arc::new(Identities {
+        main: read(
+            &config.tls_cert_file,
+            &config.tls_key_file,
+            &config.tls_key_file_pass,
+        )?,
+        alternative: match (&config.tls_alt_cert_file[..], &config.tls_alt_key_file[..]) {
+            ("", "") => None,
+            ("", _) | (_, "") => {
+                return Err("tls-alt-cert-file and tls-alt-key-file must be set together.".into());
+            }
+            (cert, key) => Some(read(cert, key, &config.tls_alt_key_file_pass)?),
+        },
+    });
+    let as_client = match (
+        &config.tls_client_cert_file[..],
+        &config.tls_client_key_file[..],
+    ) {
+        ("", _) | (_, "") => Arc::clone(&ours),
+        (cert, key) => Arc::new(Identities {
+            main: read(cert, key, &config.tls_client_key_file_pass)?,
+            alternative: None,
+        }),
+    };
     check_dh_params(config, log)?;
-    let report = report(&ours, &as_client, &authorities);
+    let report = report(&ours.main, &as_client.main, &authorities);
 
     let maker = ServerContexts {
         config,
@@ -142,22 +152,22 @@ fn load(config: &Config, log: &Logger) -> Result<Tls, String> {
         authorities: &authorities,
     };
     let bus = known_authorities
-        .then(|| maker.make(TlsAuthClients::Yes))
+        .then(|| maker.make(TlsAuthClients::Yes, &config.tls_expected_peer_name))
         .transpose()?;
     let mut outgoing = ClientConfig::builder_with_provider(Arc::clone(&provider))
         .with_protocol_versions(&versions)
         .map_err(unusable)?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(ServerVerifier::new(
-            Arc::clone(&authorities),
-            &provider,
-        )))
-        .with_client_cert_resolver(Arc::new(SingleCertAndKey::from(as_client)));
+        .with_custom_certificate_verifier(Arc::new(
+            ServerVerifier::new(Arc::clone(&authorities), &provider)
+                .expecting(&config.tls_expected_peer_name),
+        ))
+        .with_client_cert_resolver(as_client);
     // Peers are IP addresses; and connections between servers are opened too rarely for session resumption to matter.
     outgoing.enable_sni = false;
     outgoing.resumption = Resumption::disabled();
     Ok(Tls {
-        clients: maker.make(config.tls_auth_clients)?,
+        clients: maker.make(config.tls_auth_clients, "")?,
         bus,
         outgoing: Arc::new(outgoing),
         report,
@@ -189,25 +199,28 @@ struct ServerContexts<'a> {
     config: &'a Config,
     provider: &'a Arc<CryptoProvider>,
     versions: &'a [&'static SupportedProtocolVersion],
-    ours: &'a Arc<CertifiedKey>,
+    ours: &'a Arc<Identities>,
     authorities: &'a Arc<Authorities>,
 }
 
 impl ServerContexts<'_> {
-    fn make(&self, auth: TlsAuthClients) -> Result<Arc<ServerConfig>, String> {
+    fn make(&self, auth: TlsAuthClients, names: &str) -> Result<Arc<ServerConfig>, String> {
         let verifier: Arc<dyn ClientCertVerifier> = match auth {
             TlsAuthClients::No => Arc::new(NoClientAuth),
-            TlsAuthClients::Optional | TlsAuthClients::Yes => Arc::new(ClientVerifier::new(
-                Arc::clone(self.authorities),
-                auth == TlsAuthClients::Yes,
-                self.provider,
-            )),
+            TlsAuthClients::Optional | TlsAuthClients::Yes => Arc::new(
+                ClientVerifier::new(
+                    Arc::clone(self.authorities),
+                    auth == TlsAuthClients::Yes,
+                    self.provider,
+                )
+                .expecting(names),
+            ),
         };
         let mut made = ServerConfig::builder_with_provider(Arc::clone(self.provider))
             .with_protocol_versions(self.versions)
             .map_err(unusable)?
             .with_client_cert_verifier(verifier)
-            .with_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(self.ours))));
+            .with_cert_resolver(Arc::<Identities>::clone(self.ours));
         made.ignore_client_order = self.config.tls_prefer_server_ciphers;
         if self.config.tls_session_caching {
             made.session_storage = Arc::new(SessionCache::new(

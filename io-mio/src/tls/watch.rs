@@ -47,6 +47,8 @@ fn stamps(config: &Config) -> Vec<Stamp> {
     let files = [
         &config.tls_cert_file,
         &config.tls_key_file,
+        &config.tls_alt_cert_file,
+        &config.tls_alt_key_file,
         &config.tls_client_cert_file,
         &config.tls_client_key_file,
         &config.tls_ca_cert_file,

@@ -1,10 +1,9 @@
 //! Verifies peers' certificates: their chains must lead to the configured CAs.
 //!
-//! Host names are not checked when connecting to a server, because connections between servers use addresses; Redis
-//! does the same.
+//! Connections between servers use addresses. So, as in Redis, host names are checked only if some are expected.
 
 use crate::authorities::Authorities;
-use crate::libcrypto::Purpose;
+use crate::libcrypto::{Certificate, Purpose};
 use crate::pss;
 use crate::signatures::verify_handshake;
 use rustls::ProtocolVersion::{TLSv1_2, TLSv1_3};
@@ -12,7 +11,7 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, Server
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
+use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 use std::sync::Arc;
 
 /// The common part of both verifiers.
@@ -20,6 +19,8 @@ use std::sync::Arc;
 struct Trust {
     authorities: Arc<Authorities>,
     algorithms: WebPkiSupportedAlgorithms,
+    /// The peer must have one of these, unless there are none.
+    names: Vec<String>,
 }
 
 impl Trust {
@@ -27,6 +28,19 @@ impl Trust {
         Trust {
             authorities,
             algorithms: provider.signature_verification_algorithms,
+            names: Vec::new(),
+        }
+    }
+
+    fn expect(&mut self, names: &str) {
+        self.names = names.split_whitespace().map(String::from).collect();
+    }
+
+    fn check_name(&self, peer: &CertificateDer<'_>) -> Result<(), Error> {
+        let has_one = |peer: Certificate| self.names.iter().any(|name| peer.has_name(name));
+        match self.names.is_empty() || Certificate::read(peer).is_some_and(has_one) {
+            true => Ok(()),
+            false => Err(CertificateError::NotValidForName.into()),
         }
     }
 
@@ -45,6 +59,13 @@ impl ServerVerifier {
     pub fn new(authorities: Arc<Authorities>, provider: &CryptoProvider) -> ServerVerifier {
         ServerVerifier(Trust::new(authorities, provider))
     }
+
+    /// Accepts only certificates with one of these names between spaces, if there are any.
+    #[must_use]
+    pub fn expecting(mut self, names: &str) -> ServerVerifier {
+        self.0.expect(names);
+        self
+    }
 }
 
 impl ServerCertVerifier for ServerVerifier {
@@ -57,6 +78,7 @@ impl ServerCertVerifier for ServerVerifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         (self.0.authorities).verify(Purpose::Server, end_entity, intermediates, now)?;
+        self.0.check_name(end_entity)?;
         Ok(ServerCertVerified::assertion())
     }
 
@@ -105,6 +127,13 @@ impl ClientVerifier {
             is_mandatory,
         }
     }
+
+    /// See [`ServerVerifier::expecting`].
+    #[must_use]
+    pub fn expecting(mut self, names: &str) -> ClientVerifier {
+        self.trust.expect(names);
+        self
+    }
 }
 
 impl ClientCertVerifier for ClientVerifier {
@@ -123,6 +152,7 @@ impl ClientCertVerifier for ClientVerifier {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         (self.trust.authorities).verify(Purpose::Client, end_entity, intermediates, now)?;
+        self.trust.check_name(end_entity)?;
         Ok(ClientCertVerified::assertion())
     }
 

@@ -41,6 +41,12 @@ subject! {
     tls_key_file: String = text(""), "tls-key-file", [VOLATILE | APPLIED_BY_RUNTIME];
     /// The passphrase of `tls-key-file`, if it is encrypted.
     tls_key_file_pass: Vec<u8> = vec![], "tls-key-file-pass", [SENSITIVE | APPLIED_BY_RUNTIME];
+    /// A second certificate, with another type of key. It is shown to peers that cannot verify a signature by the first.
+    tls_alt_cert_file: String = text(""), "tls-alt-cert-file", [UNLISTED | VOLATILE | APPLIED_BY_RUNTIME];
+    /// The private key of `tls-alt-cert-file`.
+    tls_alt_key_file: String = text(""), "tls-alt-key-file", [UNLISTED | VOLATILE | APPLIED_BY_RUNTIME];
+    /// The passphrase of `tls-alt-key-file`, if it is encrypted.
+    tls_alt_key_file_pass: Vec<u8> = vec![], "tls-alt-key-file-pass", [UNLISTED | SENSITIVE | APPLIED_BY_RUNTIME];
     /// The certificate for connections to other servers; empty uses `tls-cert-file`.
     tls_client_cert_file: String = text(""), "tls-client-cert-file", [VOLATILE | APPLIED_BY_RUNTIME];
     /// The private key of `tls-client-cert-file`.
@@ -60,6 +66,10 @@ subject! {
     tls_replication: bool = false, "tls-replication", [APPLIED_BY_RUNTIME];
     /// Whether the cluster bus, and other connections between nodes, use TLS.
     tls_cluster: bool = false, "tls-cluster", [APPLIED_BY_RUNTIME];
+    /// Host names between spaces, one of which the certificate of another server must have: on outgoing connections, and on
+    /// the cluster bus. `.example.com` stands for all names below it. Empty accepts every certificate of the authorities.
+    tls_expected_peer_name: String = text(""), "tls-expected-peer-name" => Rule::NONE.with_check(checks::peer_names),
+        [UNLISTED | APPLIED_BY_RUNTIME];
     /// The versions of TLS that are allowed, such as `"TLSv1.2 TLSv1.3"`; empty for both.
     tls_protocols: String = text(""), "tls-protocols", [APPLIED_BY_RUNTIME];
     /// The cipher suites for TLS 1.2, by OpenSSL's names; empty for all that are supported.

@@ -107,6 +107,30 @@ pub(crate) fn group_name(text: &[u8]) -> Result<(), Reason> {
     }
 }
 
+/// `tls-expected-peer-name`. A value that has only blanks would switch the check off unnoticed.
+pub(crate) fn peer_names(text: &[u8]) -> Result<(), Reason> {
+    let is_name = |name: &[u8]| {
+        let is_label = |label: &[u8]| {
+            !label.is_empty()
+                && label
+                    .iter()
+                    .all(|it| it.is_ascii_alphanumeric() || b"-_".contains(it))
+        };
+        let labels = name.strip_prefix(b".").unwrap_or(name);
+        labels.split(|&byte| byte == b'.').all(is_label) && !parsed::<Ipv4Addr>(name)
+    };
+    let mut names = text
+        .split(|&byte| byte == b' ')
+        .filter(|it| !it.is_empty())
+        .peekable();
+    match text.is_empty() || names.peek().is_some() && names.all(is_name) {
+        true => Ok(()),
+        false => Err(
+            "argument must be host names between spaces, without addresses and wildcards".into(),
+        ),
+    }
+}
+
 pub(crate) fn ipv4(text: &[u8]) -> Result<(), Reason> {
     match parsed::<Ipv4Addr>(text) || text.is_empty() {
         true => Ok(()),

@@ -177,6 +177,21 @@ impl Certificate {
         unsafe { sys::X509_check_ip(self.as_ptr(), address.as_ptr(), address.len(), 0) == 1 }
     }
 
+    /// Whether the certificate is for this domain or, if that begins with a dot, for one below it.
+    pub(crate) fn has_name(&self, name: &str) -> bool {
+        if !name.starts_with('.') {
+            return self.is_for_domain(name);
+        }
+        let mut own = self.alternative_names(&[sys::GEN_DNS]);
+        if own.is_empty() {
+            own.extend(self.common_names());
+        }
+        own.iter().any(|own| {
+            let (host, parent) = own.split_at(own.len().saturating_sub(name.len()));
+            !host.is_empty() && !host.contains(&0) && parent.eq_ignore_ascii_case(name.as_bytes())
+        })
+    }
+
     fn is_for_domain(&self, domain: &str) -> bool {
         // Name constraints do not limit a common name without a dot, so such a name proves nothing.
         let flags = match domain.contains('.') {
