@@ -1,7 +1,7 @@
-//! What the manual says of a directive. `engine/tests/reference/` makes `docs/reference/directives.md` from it.
+//! What the manual and `CONFIG INFO` say of a directive. `engine/tests/reference/` makes `docs/reference/directives.md`.
 
-use crate::table::PROTECTED;
-use crate::values::setting::Rewritten;
+use crate::table::{DENY_LOADING, HIDDEN, IMMUTABLE, MULTI, PROTECTED, SENSITIVE, VOLATILE};
+use crate::values::setting::{Kind, Rewritten};
 use crate::{Config, Directive};
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -22,6 +22,25 @@ pub struct Described {
 }
 
 impl Directive {
+    /// The values that it takes.
+    pub fn kind(&self, config: &Config) -> Kind {
+        (self.of)(config).kind(&self.rule)
+    }
+
+    /// Its traits, by Valkey's names.
+    pub fn flags(&self) -> impl Iterator<Item = &'static str> {
+        let all = [
+            (IMMUTABLE, "immutable"),
+            (SENSITIVE, "sensitive"),
+            (MULTI, "multi-arg"),
+            (HIDDEN, "hidden"),
+            (PROTECTED, "protected"),
+            (DENY_LOADING, "deny-loading"),
+            (VOLATILE, "volatile"),
+        ];
+        all.into_iter().filter(|it| self.has(it.0)).map(|it| it.1)
+    }
+
     /// What the manual says of it.
     pub fn described(&self) -> Described {
         let config = Config::default();

@@ -38,7 +38,7 @@ pub use values::endpoint::{Endpoint, GroupAddresses, MAX_GROUP_MEMBERS};
 pub use values::networks::Networks;
 pub use values::period::Period;
 pub use values::seeds::Seeds;
-pub use values::setting::parse_memory;
+pub use values::setting::{Kind, parse_memory};
 pub use values::shutdown::ShutdownFlags;
 pub use values::slot_stats::SlotStatsEnabled;
 pub use values::special::*;

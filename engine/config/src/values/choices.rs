@@ -1,6 +1,6 @@
 //! Directives whose value is one of a few words (enumerations).
 
-use super::setting::{Origin, Reason, Rule, Setting, quoted_words, single};
+use super::setting::{Kind, Origin, Reason, Rule, Setting, single};
 use alloc::string::String;
 use alloc::vec::Vec;
 use reprise_base::config::{DuplicatePolicy, MaxmemoryPolicy, RdbCompatibility, SeriesEncoding};
@@ -21,8 +21,8 @@ macro_rules! word_settings {
                 self.word().as_bytes().to_vec()
             }
 
-            fn accepted(&self, _: &Rule) -> String {
-                quoted_words(Self::WORDS.iter().chain(Self::LATER_WORDS).map(|(word, _)| *word))
+            fn kind(&self, _: &Rule) -> Kind {
+                Kind::Choice(Self::WORDS.iter().chain(Self::LATER_WORDS).map(|(word, _)| *word).collect())
             }
         }
     )*};

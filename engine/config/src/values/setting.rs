@@ -118,6 +118,21 @@ impl Rewritten {
     }
 }
 
+/// The values that a directive takes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Kind {
+    /// `yes` or `no`.
+    Switch,
+    /// A number from the first to the second.
+    Number(i128, i128),
+    /// Any text.
+    Text,
+    /// One of these words.
+    Choice(Vec<&'static str>),
+    /// Values with a syntax of their own.
+    Special,
+}
+
 /// A value of one directive.
 pub(crate) trait Setting {
     /// Parses and stores a value. An error may leave a partial value, so callers work on a copy.
@@ -126,9 +141,18 @@ pub(crate) trait Setting {
     /// The value as CONFIG GET shows it.
     fn value(&self, rule: &Rule) -> Vec<u8>;
 
+    fn kind(&self, _: &Rule) -> Kind {
+        Kind::Special
+    }
+
     /// The values that it takes, in Markdown. Empty if the directive's description says it.
-    fn accepted(&self, _: &Rule) -> String {
-        String::new()
+    fn accepted(&self, rule: &Rule) -> String {
+        match self.kind(rule) {
+            Kind::Switch => quoted_words(["yes", "no"]),
+            Kind::Number(..) => allowed_numbers(rule),
+            Kind::Choice(words) => quoted_words(words),
+            Kind::Special | Kind::Text => String::new(),
+        }
     }
 
     /// The value as CONFIG REWRITE writes it; `default` is the default as CONFIG GET shows it.
@@ -187,8 +211,8 @@ impl Setting for bool {
         }
     }
 
-    fn accepted(&self, _: &Rule) -> String {
-        quoted_words(["yes", "no"])
+    fn kind(&self, _: &Rule) -> Kind {
+        Kind::Switch
     }
 }
 
@@ -333,8 +357,8 @@ macro_rules! integers {
                 show_number(i128::from(*self), rule).into_bytes()
             }
 
-            fn accepted(&self, rule: &Rule) -> String {
-                allowed_numbers(rule)
+            fn kind(&self, rule: &Rule) -> Kind {
+                Kind::Number(rule.min.max(<$ty>::MIN.into()), rule.max.min(<$ty>::MAX.into()))
             }
 
             fn rewritten(&self, rule: &Rule, default: &[u8]) -> Rewritten {
@@ -366,6 +390,10 @@ impl Setting for Vec<u8> {
         self.clone()
     }
 
+    fn kind(&self, _: &Rule) -> Kind {
+        Kind::Text
+    }
+
     fn rewritten(&self, rule: &Rule, default: &[u8]) -> Rewritten {
         rewritten_text(self, rule, default)
     }
@@ -382,6 +410,10 @@ impl Setting for String {
 
     fn value(&self, _: &Rule) -> Vec<u8> {
         self.clone().into_bytes()
+    }
+
+    fn kind(&self, _: &Rule) -> Kind {
+        Kind::Text
     }
 
     fn rewritten(&self, rule: &Rule, default: &[u8]) -> Rewritten {

@@ -50,6 +50,8 @@ static CONFIG: &[Command] = &commands! {
         changed "7.0.0" "Takes several patterns.";
     "config|help" 2 [LOADING STALE] [SLOW] [] [] Server(config::help)
         => "5.0.0" "server" "O(1)" "Lists the subcommands of CONFIG." "";
+    "config|info" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [SHOWS] Server(config::info)
+        => "9.2.0" "server" "O(N) with N directives." "Describes the directives that match some patterns: their types, bounds and traits." "parameter [parameter ...]";
     "config|resetstat" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded" OF_GROUP CHANGES_SESSION] Server(config::resetstat)
         => "2.0.0" "server" "O(1)" "Sets the counters that INFO shows back to zero." "";
     "config|rewrite" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(config::rewrite)

@@ -1,6 +1,9 @@
 //! CONFIG: read, change and save the configuration.
 
+mod info;
 mod reload;
+
+pub(crate) use info::info;
 
 use alloc::boxed::Box;
 use alloc::format;
@@ -418,6 +421,8 @@ pub(crate) fn help(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 const HELP: &[&str] = &[
     "GET <pattern>",
     "    Return parameters matching the glob-like <pattern> and their values.",
+    "INFO <pattern> [<pattern> ...]",
+    "    Describe the types and traits of the directives that match.",
     "SET <directive> <value>",
     "    Set the configuration <directive> to <value>.",
     "RESETSTAT",
