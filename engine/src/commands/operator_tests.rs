@@ -261,11 +261,11 @@ fn commands_of_a_transaction_are_timed_separately() {
     assert_eq!(reply, "*3 +OK $5 value :-1");
     let log = run(&mut engine, "SLOWLOG GET");
     assert!(
-        log.starts_with("*2 *6 :1 :1700000000 :15000 *2 $3 TTL $1 k "),
+        log.starts_with("*2 *8 :1 :1700000000 :15000 *2 $3 TTL $1 k "),
         "{log}"
     );
     assert!(
-        log.contains("*6 :0 :1700000000 :20000 *3 $3 SET $1 k $5 value "),
+        log.contains("*8 :0 :1700000000 :20000 *3 $3 SET $1 k $5 value "),
         "{log}"
     );
     let stats = run(&mut engine, "INFO commandstats");
@@ -369,7 +369,7 @@ fn commands_in_scripts_are_timed() {
     // The slow log has the script, which blocked other clients for the whole time.
     let log = run(&mut engine, "SLOWLOG GET");
     assert!(
-        log.starts_with("*1 *6 :0 :1700000000 :54200 *3 $4 EVAL "),
+        log.starts_with("*1 *8 :0 :1700000000 :54200 *3 $4 EVAL "),
         "{log}"
     );
     let events = run(&mut engine, "LATENCY LATEST");

@@ -117,7 +117,7 @@ fn slowlog_keeps_as_much_of_a_command_as_configured() {
     run(&mut engine, "DEL a b c");
     let log = run(&mut engine, "SLOWLOG GET 2");
     assert!(
-        log.contains("*3 $3 DEL $1 a $22 ... (2 more arguments)"),
+        log.contains("*3 $3 DEL $1 a $22 ... (2 more arguments)") && log.contains(" :4 :0 *8 "),
         "{log}"
     );
     assert!(

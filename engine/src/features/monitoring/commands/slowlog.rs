@@ -20,25 +20,42 @@ pub(crate) fn get(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             ))?,
         _ => return Err(CommandError::subcommand("SLOWLOG", args[1])),
     };
-    write(&mut s.session.out, &s.state.logs.slow_log, count);
+    write(
+        &mut s.session.out,
+        &s.state.logs.slow_log,
+        count,
+        Form::SlowLog,
+    );
     Ok(())
 }
 
+/// The fields of an entry: Valkey's six, or Redis's eight.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Form {
+    CommandLog,
+    SlowLog,
+}
+
 /// Writes the latest `count` entries; all if it is negative.
-fn write(out: &mut Output, log: &SlowLog, count: i64) {
+fn write(out: &mut Output, log: &SlowLog, count: i64, form: Form) {
     let entries = &log.entries;
     let count = usize::try_from(count)
         .unwrap_or(usize::MAX)
         .min(entries.len());
     out.array(count);
     for entry in entries.iter().take(count) {
-        out.array(6);
+        out.array(if form == Form::SlowLog { 8 } else { 6 });
         out.int(entry.id as i64);
         out.int(entry.unix_s as i64);
         out.int(entry.value as i64);
         out.bulks(&entry.words);
         out.bulk(&entry.peer);
         out.bulk(&entry.name);
+        if form == Form::SlowLog {
+            out.int(entry.word_count as i64);
+            // The CPU time, for which the engine has no clock. To Redis's clients 0 means that it was not measured.
+            out.int(0);
+        }
     }
 }
 
@@ -85,6 +102,7 @@ pub(crate) fn command_get(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         &mut s.session.out,
         log_by_name(&mut s.state.logs, kind)?,
         count,
+        Form::CommandLog,
     );
     Ok(())
 }
@@ -120,7 +138,7 @@ const HELP: &[&str] = &[
     "    Return top <count> entries from the slowlog (default: 10, -1 mean all).",
     "    Entries are made of:",
     "    id, timestamp, time in microseconds, arguments array, client IP and port,",
-    "    client name",
+    "    client name, number of arguments, CPU time (always 0: it is not measured)",
     "LEN",
     "    Return the length of the slowlog.",
     "RESET",

@@ -39,6 +39,8 @@ pub(crate) struct Entry {
     /// The command's time in microseconds, or its size in bytes.
     pub value: u64,
     pub words: Vec<Vec<u8>>,
+    /// How many words the command had before they were cut.
+    pub word_count: usize,
     pub peer: Box<[u8]>,
     pub name: Box<[u8]>,
 }
@@ -150,6 +152,7 @@ fn entry(now: Now, value: u64, words: &[&[u8]], peer: &str, name: &[u8], limits:
         unix_s: now.unix_us / 1_000_000,
         value,
         words: shown,
+        word_count: words.len(),
         peer: peer.as_bytes().into(),
         name: name.into(),
     }
