@@ -658,3 +658,20 @@ fn maxmemory_scripts_evicts_only_the_older_scripts_of_eval() {
         assert_eq!(engine.state.stats.evicted_scripts, 1);
     }
 }
+
+#[test]
+fn increx_takes_the_conditions_of_valkey() {
+    let e = &mut engine();
+    for (command, reply) in [
+        ("INCREX k XX", "*2 :0 :0"),
+        ("INCREX k XX BYFLOAT 1.5", "*2 $1 0 $1 0"),
+        ("EXISTS k", ":0"),
+        ("INCREX k NX BYINT 5", "*2 :5 :5"),
+        ("INCREX k NX EX 9", "*2 :5 :0"),
+        ("TTL k", ":-1"),
+        ("INCREX k xx", "*2 :6 :1"),
+        ("INCREX k NX XX", "-ERR syntax error"),
+    ] {
+        assert_eq!(run(e, command), reply, "{command}");
+    }
+}

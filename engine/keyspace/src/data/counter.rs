@@ -131,16 +131,24 @@ struct Words<'a> {
     time: Option<(TimeUnit, &'a [u8])>,
     persist: bool,
     only_new_time: bool,
+    /// Valkey's `XX` or `NX`: whether the key must exist, or must not.
+    must_exist: Option<bool>,
 }
 
 impl<'a> Words<'a> {
-    /// Parses `[BYINT n|BYFLOAT x] [LBOUND l] [UBOUND u] [SATURATE] [EX s|PX ms|EXAT s|PXAT ms|PERSIST] [ENX]`.
+    /// Parses `[NX|XX] [BYINT n|BYFLOAT x] [LBOUND l] [UBOUND u] [SATURATE] [EX s|PX ms|EXAT s|PXAT ms|PERSIST] [ENX]`.
     fn parse(args: &[&'a [u8]]) -> Result<Words<'a>, CommandError> {
         let mut w = Words::default();
         let mut rest = args;
         while let [word, tail @ ..] = rest {
             rest = tail;
             let is = |name: &str| word.eq_ignore_ascii_case(name.as_bytes());
+            if is("nx") || is("xx") {
+                if w.must_exist.replace(is("xx")) == Some(is("nx")) {
+                    return Err(CommandError::SYNTAX);
+                }
+                continue;
+            }
             let flag = if is("saturate") {
                 Some(&mut w.saturate)
             } else if is("persist") && w.time.is_none() && !w.only_new_time {
@@ -189,6 +197,11 @@ impl<'a> Words<'a> {
             }
         }
         Ok(w)
+    }
+
+    /// Whether `NX` or `XX` leave the key as it is.
+    fn declines(&self, found: Option<Place>) -> bool {
+        self.must_exist == Some(found.is_none())
     }
 
     /// What happens to the key's deadline if the value is stored.
@@ -286,7 +299,7 @@ impl BoundedIncrement<LongDouble> {
     }
 }
 
-/// `INCREX key [BYINT n|BYFLOAT x] [LBOUND l] [UBOUND u] [SATURATE] [EX s|PX ms|EXAT s|PXAT ms|PERSIST] [ENX]`.
+/// `INCREX key [NX|XX] [BYINT n|BYFLOAT x] [LBOUND l] [UBOUND u] [SATURATE] [EX s|PX ms|EXAT s|PXAT ms|PERSIST] [ENX]`.
 /// <https://redis.io/commands/increx/>
 pub fn increx(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let words = Words::parse(&args[2..])?;
@@ -311,7 +324,10 @@ fn increx_integer(d: &mut Data<'_>, name: &[u8], words: &Words<'_>) -> Outcome {
     let key = d.first_key(name);
     let found = d.lookup_no_stats(key);
     let old = old_integer(d, found)?;
-    let sum = step.add_to(old, words.saturate)?;
+    let sum = match words.declines(found) {
+        true => None,
+        false => step.add_to(old, words.saturate)?,
+    };
     if let Some((new, _)) = sum {
         let digits = ItoaBuffer::new(new);
         let value = (Value::Int(new), &digits[..]);
@@ -342,7 +358,10 @@ fn increx_float(d: &mut Data<'_>, name: &[u8], by: LongDouble, words: &Words<'_>
     if !old.is_finite() {
         return Err(CommandError::fixed("ERR value cannot be Infinity"));
     }
-    let sum = step.add_to(old, words.saturate)?;
+    let sum = match words.declines(found) {
+        true => None,
+        false => step.add_to(old, words.saturate)?,
+    };
     let (new, applied) = sum.unwrap_or((old, 0.into()));
     let text = human(new);
     if sum.is_some() {

@@ -74,7 +74,7 @@ pub(super) static STRING: &[Command] = &commands! {
         => "8.4.0" "string" "O(N) with N bytes in the string." "Computes the XXH3 hash of a string." "key";
     "increx" -2 [WRITE DENYOOM FAST] [WRITE STRING FAST] [at(1, RW | ACCESS | UPDATE)] [] Data(counter::increx)
         => "8.8.0" "string" "O(1)" "Adds to a number within bounds, and sets how long it lives."
-        "key [increment: BYFLOAT float=double | BYINT integer=integer] [SATURATE] [LBOUND lowerbound=string] [UBOUND upperbound=string] [expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] [ENX]";
+        "key [condition: NX | XX] [increment: BYFLOAT float=double | BYINT integer=integer] [SATURATE] [LBOUND lowerbound=string] [UBOUND upperbound=string] [expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] [ENX]";
     "msetex" -4 [WRITE DENYOOM MOVABLE_KEYS] [WRITE STRING SLOW] [numbered_by(1, 2, OW | UPDATE)] ["request_policy:multi_shard", "response_policy:all_succeeded"] Data(string::msetex)
         => "8.4.0" "string" "O(N) with N keys." "Writes several strings at one moment, on conditions and for a time if asked to."
         "numkeys=integer key value [key value ...] [condition: NX | XX] [expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]";
