@@ -18,7 +18,6 @@ const FIXED_TEXT_RULES: &str = "text is always indexed as with the default";
 const WHOLE_PREFIXES: &str = "a prefix of any length stands for all its words";
 const PLAIN_COMMANDS: &str = "shards are asked with plain commands";
 const OWN_TEMPLATES: &str = "small hashes share their field names by themselves";
-const HOTKEYS_ON_DEMAND: &str = "hot keys are tracked after HOTKEYS START";
 const FREED_IN_STEPS: &str = "large values and databases are always freed in small steps";
 
 /// Directives without effect, by name, with the reason.
@@ -82,9 +81,6 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
         "hash-rdb-load-template-disassembly-threshold",
         OWN_TEMPLATES,
     ),
-    ("hotkeys-sampling-percentage", HOTKEYS_ON_DEMAND),
-    ("hotkeys-top-k", HOTKEYS_ON_DEMAND),
-    ("hotkeys-window-seconds", HOTKEYS_ON_DEMAND),
     ("hz", "timers do not depend on a rate"),
     (
         "ignore-warnings",

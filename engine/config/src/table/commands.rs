@@ -34,8 +34,12 @@ subject! {
     /// changed type.
     notify_keyspace_events, "notify-keyspace-events";
     off_cpu_tracking: bool = true, "off-cpu-tracking", [UNLISTED];
+    /// If above 0, `HOTKEYS GET` needs no `HOTKEYS START`: it lists this many of the keys that were used most often in the last
+    /// complete window, as Valkey does.
     hotkeys_top_k: u32 = 0, "hotkeys-top-k" => Rule::range(0, 1000), [UNLISTED];
+    /// The percentage of commands that are counted for `hotkeys-top-k`.
     hotkeys_sampling_percentage: u32 = 1, "hotkeys-sampling-percentage" => Rule::range(1, 100), [UNLISTED];
+    /// The length of a window of `hotkeys-top-k`, in seconds.
     hotkeys_window_seconds: u32 = 1, "hotkeys-window-seconds" => Rule::range(1, 300), [UNLISTED];
 
     ["Scripts and shutdown"]

@@ -50,6 +50,10 @@ impl Ended<'_> {
                 let bytes = self.request_bytes + self.reply_bytes;
                 logs.counts_keys = hotkeys.record(now, &self.keys(), micros, bytes);
             }
+            if config.hotkeys_top_k > 0 {
+                let db = client.map_or(0, |session| session.db);
+                logs.hot_windows.record((config, now), db, || self.keys());
+            }
         }
         let is_between_members = |session: &Session| {
             session.is(alert::MEMBER) || session.is(alert::REPLICA) && config.declares_group()

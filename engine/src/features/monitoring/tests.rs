@@ -161,3 +161,26 @@ fn servers_with_one_hash_seed_order_keys_alike() {
     assert_ne!(hash([1; 32], "shared"), hash([1; 32], "other"));
     assert_ne!(hash([1; 32], ""), hash([2; 32], ""));
 }
+
+#[test]
+fn hotkeys_top_k_reports_the_last_complete_window() {
+    let e = &mut engine();
+    run(
+        e,
+        "CONFIG SET hotkeys-top-k 2 hotkeys-sampling-percentage 100 hotkeys-window-seconds 2",
+    );
+    for (command, times) in [
+        ("GET a", 4),
+        ("GET cold", 1),
+        ("SELECT 3", 1),
+        ("MGET a a", 4),
+    ] {
+        (0..times).for_each(|_| drop(run(e, command)));
+    }
+    assert_eq!(run(e, "HOTKEYS GET"), "*0");
+    assert_eq!(
+        run_at(e, after_ms(2000), "HOTKEYS GET"),
+        "*2 *6 $3 key $1 a $2 db :3 $3 qps :4 *6 $3 key $1 a $2 db :0 $3 qps :2"
+    );
+    assert_eq!(run_at(e, after_ms(4000), "HOTKEYS GET"), "*0");
+}

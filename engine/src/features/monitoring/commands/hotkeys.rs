@@ -8,6 +8,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::executor::server_state::{Process, Server};
+use crate::features::monitoring::state::hot_windows::{HotKey, HotWindows};
 use crate::features::monitoring::state::hotkeys::{Counters, Hotkeys, Options, Usage};
 use crate::resp::Output;
 use crate::value::slot::SLOTS;
@@ -170,11 +171,25 @@ pub(crate) fn reset(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
         ));
     }
     s.state.logs.hotkeys = None;
+    s.state.logs.hot_windows = HotWindows::default();
     s.session.out.ok();
     Ok(())
 }
 
-/// `HOTKEYS GET`. <https://redis.io/commands/hotkeys-get/>
+fn write_hot_keys(out: &mut Output, keys: &[HotKey<'_>]) {
+    out.array(keys.len());
+    for hot in keys {
+        out.map(3);
+        out.bulk(b"key");
+        out.bulk(hot.key);
+        out.bulk(b"db");
+        out.int(hot.db.into());
+        out.bulk(b"qps");
+        out.int(hot.per_second as i64);
+    }
+}
+
+/// `HOTKEYS GET`: the result of a session or, without one, that of `hotkeys-top-k`. <https://redis.io/commands/hotkeys-get/>
 pub(crate) fn get(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let (now, cpu) = (s.now, cpu(&s.state.process));
     if let Some(session) = &mut s.state.logs.hotkeys
@@ -184,7 +199,10 @@ pub(crate) fn get(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     }
     let out = &mut s.session.out;
     let Some(session) = &s.state.logs.hotkeys else {
-        out.null();
+        match s.state.config.hotkeys_top_k {
+            0 => out.null(),
+            _ => write_hot_keys(out, &s.state.logs.hot_windows.top(&s.state.config, now)),
+        }
         return Ok(());
     };
     let options = &session.options;

@@ -69,7 +69,7 @@ pub(crate) struct Hotkeys {
 pub(crate) struct Counters(BTreeMap<Box<[u8]>, u64>);
 
 impl Counters {
-    fn add(&mut self, key: &[u8], amount: u64, most: usize) {
+    pub(super) fn add(&mut self, key: &[u8], amount: u64, most: usize) {
         if let Some(sum) = self.0.get_mut(key) {
             *sum += amount;
             return;
@@ -164,12 +164,16 @@ impl Hotkeys {
     }
 }
 
-/// Whether the `n`th command is one of those that are counted, about one in `ratio`. Its number is mixed, because
-/// clients repeat their commands in a pattern.
+/// Whether the `n`th command is one of those that are counted, about one in `ratio`.
 fn is_sampled(n: u64, ratio: u64) -> bool {
+    mixed(n).is_multiple_of(ratio)
+}
+
+/// A command's number, mixed for sampling: clients repeat their commands in a pattern.
+pub(super) fn mixed(n: u64) -> u64 {
     let mixed = n.wrapping_mul(0x9E37_79B9_7F4A_7C15);
     let mixed = (mixed ^ (mixed >> 32)).wrapping_mul(0xD6E8_FEB8_6659_FD93);
-    (mixed >> 32).is_multiple_of(ratio)
+    mixed >> 32
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use alloc::boxed::Box;
 
+use super::hot_windows::HotWindows;
 use super::hotkeys::Hotkeys;
 use super::latency::Latency;
 use super::slowlog::SlowLog;
@@ -23,6 +24,8 @@ pub(crate) struct Logs {
     pub hotkeys: Option<Box<Hotkeys>>,
     /// HOTKEYS counts commands now.
     pub counts_keys: bool,
+    /// HOTKEYS with `hotkeys-top-k`.
+    pub hot_windows: HotWindows,
     /// ACL LOG.
     pub acl_log: acl::Log,
     /// The recorder's status.
@@ -49,7 +52,7 @@ impl Logs {
         // (A negative limit is above any time as an unsigned number.)
         let slow = config.slowlog_log_slower_than.cast_unsigned();
         match config.latency_monitor_threshold {
-            _ if self.counts_keys => 0,
+            _ if self.counts_keys || config.hotkeys_top_k > 0 => 0,
             0 => slow,
             spike_ms => slow.min(spike_ms.saturating_mul(1000)),
         }
