@@ -170,7 +170,6 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
     ("search-workers", ONE_THREAD),
     ("search-workers-priority-bias-threshold", ONE_THREAD),
     ("slot-migration-max-failover-repl-bytes", WITHOUT_LAG),
-    ("stream-stats", "INFO has no section on streams"),
     (
         "tls-dh-params-file",
         "no suite with finite-field Diffie-Hellman is supported",

@@ -27,6 +27,7 @@ use crate::features::memory::evict::{Eviction, Room};
 use crate::features::memory::{compression, evict};
 use crate::features::modules::indexes;
 use crate::features::monitoring::driver::UpkeepWork;
+use crate::features::monitoring::stream_stats;
 use crate::features::replication::own_keys;
 use crate::features::replication::own_keys::OwnExpiry;
 use crate::features::slot_moves;
@@ -141,6 +142,7 @@ impl Engine {
             | self.evict_some(now, items / ITEMS_PER_EVICTION)
             | self.keep_up_indexes(now, items)
             | self.compress_values(now)
+            | stream_stats::upkeep(&mut self.state.keyspace, &self.state.config, items)
             | self.trim_tracking_table(now, items)
             | !self.state.keyspace.store.free_some(items);
         let stats = &mut self.state.stats;

@@ -40,6 +40,8 @@ subject! {
     stream_idmp_duration, "stream-idmp-duration" => Rule::range(1, 86_400);
     /// How many such messages it remembers for each producer, unless `XCFGSET` says otherwise.
     stream_idmp_maxsize, "stream-idmp-maxsize" => Rule::range(1, 10_000);
+    /// Whether `INFO streams` has histograms of consumer groups, their pending entries and their consumers. Each write to a stream
+    /// then looks at all its groups.
     stream_stats: bool = false, "stream-stats", [UNLISTED];
 
     ["JSON"]

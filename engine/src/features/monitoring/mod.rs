@@ -6,5 +6,6 @@ pub(crate) mod logs;
 pub(crate) mod monitor;
 pub(crate) mod nested;
 pub(crate) mod state;
+pub(crate) mod stream_stats;
 #[cfg(test)]
 pub(crate) mod tests;

@@ -26,6 +26,7 @@ use crate::face::{ConnId, Effect, LogLevel, Refusal};
 use crate::features::acl::permission::AllSessions;
 use crate::features::memory::evict;
 use crate::features::memory::evict::{Eviction, MemoryUse};
+use crate::features::monitoring::stream_stats;
 use crate::features::settings::commands::{self as settings, Change};
 use crate::features::settings::gate::is_shared;
 use crate::features::settings::state::Reply;
@@ -349,6 +350,7 @@ pub(crate) fn apply_changes(
     // Conditions that the next commands of this turn depend on; the rest is updated after the turn.
     state.update_conditions();
     evict::configure(&mut Eviction!(state));
+    stream_stats::configure(&mut state.keyspace, &state.config);
     state
         .pending
         .requests

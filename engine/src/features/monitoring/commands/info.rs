@@ -20,6 +20,7 @@ use crate::features::memory::commands as memory;
 use crate::features::memory::commands::{Accounts, compression};
 use crate::features::memory::compression::is_in_use;
 use crate::features::modules::commands as module;
+use crate::features::monitoring::stream_stats::StreamStats;
 use crate::features::sentinel::commands as sentinel;
 use crate::resp::{list_value, one_line, unmarked, user_data};
 use reprise_base::info::{Fields, Value};
@@ -86,6 +87,7 @@ const SECTIONS: &[(&str, &str, Shown, Section)] = &[
     ("cluster", "Cluster", Shown::Always, cluster),
     ("keyspace", "Keyspace", Shown::Always, keyspace),
     ("keysizes", "Keysizes", Shown::Always, keysizes),
+    ("streams", "Streams", Shown::WithAll, streams),
     ("keytypes", "Keytypes", Shown::Never, keytypes),
     ("debug", "Debug", Shown::Never, debug),
     ("sentinel", "Sentinel", Shown::Always, |s, out| {
@@ -194,6 +196,7 @@ impl Report<'_> {
     fn sections(&self) -> impl Iterator<Item = (&'static str, &'static str, Shown, Section)> {
         (SECTIONS.iter().copied()).filter(|&(name, ..)| match self.state.sentinel {
             _ if name == "tls" && self.state.logs.certificates.server.is_none() => false,
+            _ if name == "streams" && !self.state.config.stream_stats => false,
             Some(_) => OF_SENTINELS.contains(&name),
             None => name != "sentinel",
         })
@@ -674,6 +677,15 @@ fn keysizes(s: &Report<'_>, out: &mut Fields) {
             bins.for_each(|(least, keys)| record.add(human_power(least), keys));
             out.add(format!("db{db}_distrib_{name}"), record);
         }
+    }
+}
+
+fn streams(s: &Report<'_>, out: &mut Fields) {
+    let stats = s.state.keyspace.reader::<StreamStats>();
+    for (db, name, bins) in stats.into_iter().flat_map(StreamStats::histograms) {
+        let mut record = Fields::default();
+        (bins.into_iter()).for_each(|(least, count)| record.add(human_power(least), count));
+        out.add(format!("db{db}_stream_distrib_{name}"), record);
     }
 }
 
