@@ -116,7 +116,7 @@ fn the_modules_of_redis_may_be_named() {
     }
     fs::write(server.path("server.conf"), text).expect("the file");
     server.restart();
-    assert_eq!(server.conn().info("server", "redis_version"), "8.8.0");
+    assert_eq!(server.conn().info("server", "redis_version"), "8.12.0");
 }
 
 #[test]
@@ -191,7 +191,7 @@ fn server_called_by_the_name_of_a_tool_acts_as_that_tool() {
         let digits = |c: char| c.is_ascii_digit() || c == '.';
         let first = &text[text.find(|c: char| c.is_ascii_digit()).expect("a number")..];
         let first = &first[..first.find(|c| !digits(c)).unwrap_or(first.len())];
-        assert_eq!((code, first), (Some(0), "8.8.0"), "{text}");
+        assert_eq!((code, first), (Some(0), "8.12.0"), "{text}");
     }
 }
 

@@ -24,7 +24,7 @@ pub mod saver;
 use reprise_value as value;
 
 /// The version of Redis whose behaviour, protocol and file formats Reprise follows.
-pub const REDIS_VERSION: &str = "8.8.0";
+pub const REDIS_VERSION: &str = "8.12.0";
 
 /// The version of Valkey whose additions Reprise has. Scripts written for Valkey ask for it.
 pub const VALKEY_VERSION: &str = "9.2.0";

@@ -18,7 +18,7 @@ pub mod undo;
 mod variables;
 
 /// The version of Redis whose tools these replace.
-pub(crate) const REDIS_VERSION: &str = "8.8.0";
+pub(crate) const REDIS_VERSION: &str = "8.12.0";
 
 /// The output of `--version`. As in Redis, the version comes first, because programs look for it there.
 fn version(tool: &str) -> String {

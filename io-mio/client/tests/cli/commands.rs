@@ -10,7 +10,7 @@ use std::os::unix::ffi::OsStrExt;
 #[test]
 fn help_and_version_need_no_server() {
     let output = |arg| Call::default().arg(arg).ok();
-    assert!(output("-v").starts_with("redis-cli 8.8.0 "));
+    assert!(output("-v").starts_with("redis-cli 8.12.0 "));
     assert_eq!(output("--version"), output("-v"));
     assert!(output("--help").contains("--pipe-timeout <SECONDS>"));
     assert_eq!(output("-h"), output("--help"));

@@ -259,9 +259,9 @@ mod tests {
         let e = &mut engine();
         let list = run(e, "MODULE LIST");
         assert!(list.contains("*8 $4 name $9 vectorset $3 ver :1 $4 path $0  $4 args *0"));
-        assert!(list.contains("$7 example $3 ver :80800 ") && !list.contains("array"));
+        assert!(list.contains("$7 example $3 ver :81200 ") && !list.contains("array"));
         assert!(run(e, "HELLO").ends_with(&list));
-        assert!(run(e, "INFO modules").contains(" module:name=example,ver=80800,api=1,"));
+        assert!(run(e, "INFO modules").contains(" module:name=example,ver=81200,api=1,"));
         assert!(run(e, "COMMAND LIST FILTERBY MODULE VectorSet").contains(" vadd "));
         assert_eq!(run(e, "COMMAND LIST FILTERBY MODULE array"), "*0");
     }

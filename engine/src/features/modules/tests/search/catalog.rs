@@ -334,7 +334,7 @@ fn directives_have_the_names_of_the_module_too() {
          FT.CONFIG GET none =>
          FT.CONFIG SET none 1 => -Invalid option…
          FT.CONFIG SET DEFAULT_DIALECT 9 => -ERR…
-         MODULE LIST => … name search ver 80800
+         MODULE LIST => … name search ver 81200
          ACL CAT search => … ft.create",
     );
 }
