@@ -195,3 +195,10 @@ fn unions_and_differences_are_counted() {
     let estimate: usize = estimate[1..].parse().unwrap();
     assert!((9002..9300).contains(&estimate), "{estimate}");
 }
+
+/// Seen in Redis and Valkey: replicas refused what such a command had journalled.
+#[test]
+fn msetex_with_a_repeated_time_journals_only_the_last() {
+    let effects = effects(&mut engine(), "MSETEX 1 a 1 EX 100 EX 5");
+    assert_eq!(effects, ["SET a 1 PXAT 1700000005000"]);
+}

@@ -121,3 +121,28 @@ fn a_strangers_hello_message_names_no_new_primary() {
     assert!(last_reply(WITH_PASSWORD, STRANGER, &commands).contains("10.0.0.1"));
     assert!(last_reply(WITH_PASSWORD, [10, 0, 0, 1], &commands).contains("10.0.0.9"));
 }
+
+/// Seen in Redis and Valkey: the words of a hello message became further directives in the sentinel's file.
+#[test]
+fn a_hello_message_whose_words_a_file_cannot_hold_is_ignored() {
+    let (names, id) = (["sentinel resolve-hostnames yes"], "f".repeat(40));
+    let learnt = |(host, id, primary): (&str, &str, &str), question: &str| {
+        let hello =
+            format!("PUBLISH __sentinel__:hello \"{host},26379,{id},5,m,{primary},6379,5\"");
+        last_reply(&names, STRANGER, &[&hello, question])
+    };
+    let (others, primary) = ("SENTINEL SENTINELS m", "SENTINEL GET-MASTER-ADDR-BY-NAME m");
+    assert!(learnt(("10.0.0.9", &id, "10.0.0.8"), primary).contains("10.0.0.8"));
+    for word in ["a b", "a\\nport 1", "a\\\"", "a\\x00"] {
+        assert_eq!(learnt((word, &id, "10.0.0.1"), others), "*0", "{word}");
+        assert_eq!(
+            learnt(("10.0.0.9", word, "10.0.0.1"), others),
+            "*0",
+            "{word}"
+        );
+        assert!(
+            learnt(("10.0.0.9", &id, word), primary).contains("10.0.0.1"),
+            "{word}"
+        );
+    }
+}

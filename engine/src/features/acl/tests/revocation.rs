@@ -208,3 +208,22 @@ fn bcast_tracking_sends_only_permitted_keys() {
     assert_eq!(told("resetkeys ~other"), ["", both]);
     assert_eq!(told("(+@all ~a)"), [a, both]);
 }
+
+/// Seen in Redis: queued and blocked commands ran after another client had deleted their user.
+#[test]
+fn what_a_deleted_user_has_left_waiting_is_not_executed() {
+    for (waiting, rest) in [
+        (["MULTI", "LPOP k"], "EXEC"),
+        (["PING", "BLPOP k 0"], "LPOP k"),
+    ] {
+        let (mut engine, u, v) = users();
+        waiting
+            .iter()
+            .for_each(|line| drop(send(&mut engine, u, NOW, line)));
+        for line in ["MULTI", "ACL DELUSER u", "RPUSH k 1", "EXEC"] {
+            send(&mut engine, v, NOW, line);
+        }
+        send(&mut engine, u, NOW, rest);
+        assert_eq!(run(&mut engine, "LLEN k"), ":1", "{waiting:?}");
+    }
+}
