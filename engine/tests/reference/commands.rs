@@ -11,7 +11,7 @@ const INTRODUCTION: &str = "\
 Every command with its arguments, as `COMMAND DOCS` gives them. Words in capitals are written as they stand, in any case.
 `[a]` is optional, `<a | b>` is a choice, and `a [a ...]` can be repeated.
 
-Commands behave as in Redis 8.8 unless a difference is named. [Differences to Redis and Valkey](differences.md) has them all
+Commands behave as in Redis 8.12 unless a difference is named. [Differences to Redis and Valkey](differences.md) has them all
 on one page, also those that concern no single command.
 ";
 
