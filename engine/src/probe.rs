@@ -7,7 +7,6 @@ use alloc::vec::Vec;
 use reprise_keyspace::module::definitions;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
-use crate::config::ReplDisklessLoad;
 use crate::data::item::HASHED_VERSION;
 use crate::engine::Engine;
 use crate::executor::server_state::Conditions;
@@ -210,7 +209,7 @@ impl Engine {
             has_keys: self.has_keys(),
             keeps_files: config.appendonly || !config.save.0.is_empty(),
             saves_snapshots: !config.appendonly || config.aof_use_rdb_preamble,
-            may_flush_first: config.repl_diskless_load == ReplDisklessLoad::FlushBeforeLoad,
+            may_flush_first: config.repl_diskless_load.flushes_first(),
             follows_by_order: !config.cluster_enabled && !replication.holds_acknowledged_writes(),
         }
     }

@@ -153,7 +153,7 @@ fn invalid_values_give_the_errors_of_redis() {
         (
             "repl-diskless-load",
             "x",
-            "argument(s) must be one of the following: disabled, on-empty-db, swapdb",
+            "argument(s) must be one of the following: disabled, on-empty-db, swapdb, flushdb",
         ),
         (
             "hash-max-listpack-value",

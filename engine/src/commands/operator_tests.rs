@@ -675,3 +675,17 @@ fn increx_takes_the_conditions_of_valkey() {
         assert_eq!(run(e, command), reply, "{command}");
     }
 }
+
+#[test]
+fn directives_take_the_words_of_redis_and_of_valkey() {
+    let e = &mut engine();
+    for (name, word, shown) in [
+        ("repl-diskless-load", "flushdb", "flushdb"),
+        ("rdbcompression", "no", "no"),
+        ("rdbcompression", "ZSTD", "yes"),
+    ] {
+        assert_eq!(run(e, &format!("CONFIG SET {name} {word}")), "+OK");
+        assert!(run(e, &format!("CONFIG GET {name}")).ends_with(shown));
+    }
+    assert!(run(e, "CONFIG SET rdbcompression gzip").starts_with("-ERR"));
+}

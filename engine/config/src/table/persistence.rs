@@ -9,8 +9,9 @@ subject! {
     dbfilename: String = text("dump.rdb"), "dbfilename" => MAY_BE_EMPTY.with_check(checks::dbfilename), [PROTECTED];
     /// Whether snapshots get a checksum, which is verified when they are loaded.
     rdbchecksum: bool = true, "rdbchecksum", [IMMUTABLE];
-    /// Whether strings in snapshots are compressed.
-    rdbcompression, "rdbcompression";
+    /// Whether strings in snapshots are compressed. That is always done with LZF, which all servers read: Valkey's `lzf`, `lz4` and
+    /// `zstd` count as `yes`.
+    rdbcompression, "rdbcompression" => Rule::also_yes(&["lzf", "lz4", "zstd"]);
     /// Which server can read hashes with expiring fields in snapshots and `DUMP` payloads: Redis (from 7.4) or Valkey (from
     /// 9.0).
     rdb_compatibility, "rdb-compatibility", [HIDDEN];

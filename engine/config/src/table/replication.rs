@@ -41,7 +41,7 @@ subject! {
     repl_diskless_sync_delay: u32 = 5, "repl-diskless-sync-delay" => COUNT;
     /// A full synchronisation begins without further delay once this many replicas wait for it; 0 always waits.
     repl_diskless_sync_max_replicas: u32 = 0, "repl-diskless-sync-max-replicas" => COUNT;
-    /// With `flush-before-load`, a replica frees its old data before it loads its primary's. With `swapdb` it keeps
+    /// With `flushdb` or `flush-before-load`, a replica frees its old data before it loads its primary's. With `swapdb` it keeps
     /// the old data until the new has arrived, and otherwise for as long as it has room for both.
     repl_diskless_load: ReplDisklessLoad = ReplDisklessLoad::Disabled, "repl-diskless-load", [DENY_LOADING];
     /// Whether a full synchronisation with Valkey uses a second connection for the snapshot. Set it on both sides.

@@ -127,6 +127,7 @@ choices! {
         Disabled = "disabled",
         OnEmptyDb = "on-empty-db",
         SwapDb = "swapdb",
+        FlushDb = "flushdb",
         ;
         FlushBeforeLoad = "flush-before-load",
     }
@@ -161,6 +162,16 @@ choices! {
 
     /// Whether to try loading snapshots of unknown versions.
     VersionCheck { Strict = "strict", Relaxed = "relaxed", }
+}
+
+impl ReplDisklessLoad {
+    /// Whether a replica deletes its data before it loads, by Redis's word for that or by Valkey's.
+    pub fn flushes_first(self) -> bool {
+        matches!(
+            self,
+            ReplDisklessLoad::FlushDb | ReplDisklessLoad::FlushBeforeLoad
+        )
+    }
 }
 
 #[cfg(test)]

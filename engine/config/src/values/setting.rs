@@ -46,6 +46,8 @@ pub(crate) struct Rule {
     pub unit: Unit,
     /// Whether an empty string means "not set"; CONFIG REWRITE then writes no line.
     pub empty_is_unset: bool,
+    /// Further words for `yes`.
+    pub also_yes: &'static [&'static str],
     pub check: Option<Check>,
 }
 
@@ -55,6 +57,7 @@ impl Rule {
         max: i128::MAX,
         unit: Unit::Plain,
         empty_is_unset: true,
+        also_yes: &[],
         check: None,
     };
 
@@ -79,6 +82,13 @@ impl Rule {
     pub(crate) const fn may_be_empty() -> Rule {
         Rule {
             empty_is_unset: false,
+            ..Rule::NONE
+        }
+    }
+
+    pub(crate) const fn also_yes(also_yes: &'static [&'static str]) -> Rule {
+        Rule {
+            also_yes,
             ..Rule::NONE
         }
     }
@@ -197,7 +207,10 @@ fn checked(rule: &Rule, text: &[u8]) -> Result<(), Reason> {
 impl Setting for bool {
     fn set(&mut self, args: &[&[u8]], rule: &Rule, _: Origin) -> Result<(), Reason> {
         let text = single(args)?;
-        let value = yes_no(text).ok_or("argument must be 'yes' or 'no'")?;
+        let is_yes = (rule.also_yes.iter()).any(|word| text.eq_ignore_ascii_case(word.as_bytes()));
+        let value = yes_no(text)
+            .or(is_yes.then_some(true))
+            .ok_or("argument must be 'yes' or 'no'")?;
         checked(rule, text)?;
         *self = value;
         Ok(())

@@ -61,7 +61,7 @@ impl Engine {
     }
 
     fn flushes_first(&self) -> bool {
-        self.state.config.repl_diskless_load == ReplDisklessLoad::FlushBeforeLoad
+        self.state.config.repl_diskless_load.flushes_first()
             && !self.state.replication.holds_acknowledged_writes()
     }
 
