@@ -5,6 +5,7 @@ pub(crate) use super::state::suspended::Suspended;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use super::state::key_locks::KeyLocks;
 use super::state::requests::{DeferredRequest, Pause, PendingConfigChange};
