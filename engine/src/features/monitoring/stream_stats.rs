@@ -87,9 +87,12 @@ impl NoticeReader for StreamStats {
     }
 }
 
+/// A histogram's counts, each with the least size of its bin.
+type Bins = Vec<(u64, u64)>;
+
 impl StreamStats {
-    /// Each histogram that is not empty: its database, its name, and its counts by the least size of their bin.
-    pub(crate) fn histograms(&self) -> Vec<(usize, &'static str, Vec<(u64, u64)>)> {
+    /// Each histogram that is not empty, with its database and its name.
+    pub(crate) fn histograms(&self) -> Vec<(usize, &'static str, Bins)> {
         let mut all = Vec::new();
         for (db, own) in self.0.iter().enumerate() {
             for (at, name) in (0..).zip(NAMES) {
