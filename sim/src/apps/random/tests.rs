@@ -14,7 +14,7 @@ use reprise_engine::{
 use std::collections::BTreeSet;
 
 /// Scripts of the patterns call the first two. Only operators and the nodes themselves send the others.
-const NOT_SENT: [&str; 15] = [
+const NOT_SENT: [&str; 14] = [
     "flushdb",
     "restore",
     "cluster|flushslot",
