@@ -6,7 +6,7 @@ use std::env;
 use std::process::ExitCode;
 
 // These crates are linked only for their features: see tests/.bin/Cargo.toml.
-use {proptest as _, stateright as _};
+use {proptest as _, rustc_apfloat as _, stateright as _};
 
 const USAGE: &str = "compare [--seed N] [--count M] [--limit L] [--only PREFIX]... [--witness no] [--with redis|valkey]";
 
