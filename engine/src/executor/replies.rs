@@ -25,6 +25,7 @@ pub(crate) fn after_reply(state: &mut ServerState, session: &mut Session, now: N
         pubsub::publish_events(&mut Delivery!(state), Some(session), now);
     }
     if state.keyspace.watches.tracking.any_due() {
+        state.forwarding.remotes.end_reply(session);
         tracking::deliver(&mut Delivery!(state), Some(session), now);
     }
 }
@@ -58,6 +59,9 @@ pub(crate) fn complete_write(state: &mut ServerState, mut session: Box<Session>,
     session.end_reply(start);
     state.sessions.clients.put(session);
     state.sessions.unblock(conn);
+    if let Some(session) = state.sessions.clients.get(conn) {
+        state.forwarding.remotes.end_reply(session);
+    }
 }
 
 /// After every reply: drops it under CLIENT REPLY OFF or SKIP, and holds it back until the journal is in the append-only

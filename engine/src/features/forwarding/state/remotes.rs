@@ -196,11 +196,11 @@ impl Remotes {
         self.slots.len() - self.free.len()
     }
 
-    /// A command of a session has its reply, and messages are about to follow. A receipt must not have these.
+    /// A command of a session has its reply, and messages or invalidations may follow. A receipt must not have these.
     pub(crate) fn end_reply(&mut self, session: &Session) {
         // (The reply to an administrative transaction may still change.)
         let is_final = session.blocked.is_none() && session.transaction_flags & flag::ADMIN == 0;
-        if session.is(alert::SUBSCRIBED)
+        if (session.is(alert::SUBSCRIBED) || session.tracking.is_some())
             && is_final
             && let Some(remote) = self.get_mut(session.conn)
         {

@@ -132,3 +132,26 @@ fn a_subscriber_that_also_sends_commands_outlasts_the_leader() {
         assert_eq!(group.heard(client), expected);
     }
 }
+
+#[test]
+fn a_long_script_whose_caller_hears_of_it_outlasts_the_leader() {
+    let script = "for\ti=1,3e6\tdo\tend\tredis.call('publish','news',1)\treturn\t7";
+    let mut group = Group::new();
+    let [client, _] = group.clients();
+    group.run(client, "HELLO 3|SUBSCRIBE news");
+    group.deafen(Group::tunnel);
+    assert_eq!(group.run(client, &format!("EVAL {script} 0")), "");
+    group.kill_leader();
+    assert_eq!(group.heard(client), ">3 $7 message $4 news $1 1 :7");
+}
+
+#[test]
+fn a_client_that_invalidates_its_own_cache_outlasts_the_leader() {
+    let mut group = Group::new();
+    let [client, _] = group.clients();
+    group.run(client, "HELLO 3|CLIENT TRACKING ON|GET n");
+    group.deafen(Group::tunnel);
+    assert_eq!(group.run(client, "INCR n"), "");
+    group.kill_leader();
+    assert!(group.heard(client).contains(":1") && !group.is_closed(client));
+}
