@@ -86,7 +86,8 @@ fn functions_indexes_users_and_rules_reach_all_shards() {
         "TS.CREATE {u}sums",
         "TS.CREATERULE {u}raw {u}sums AGGREGATION sum 10",
         "ACL SETUSER ann on >secret ~book:* +get (~other +set)",
-        "ACL SETUSER gone on",
+        "ACL SETROLE past +get ~*",
+        "ACL SETUSER gone on role=past",
     ] {
         run(&source, line);
     }
@@ -96,8 +97,10 @@ fn functions_indexes_users_and_rules_reach_all_shards() {
         "HSET book:2 title ship",
         "TS.ADD {t}raw 11 2",
         "TS.ADD {t}raw 12 3",
-        "ACL SETUSER bob on nopass",
+        "ACL SETROLE reader +@read ~book:*",
+        "ACL SETUSER bob on nopass role=reader",
         "ACL DELUSER gone",
+        "ACL DELROLE past",
         "BLESS SET seen NO-EVICT",
     ] {
         run(&source, line);
@@ -111,6 +114,8 @@ fn functions_indexes_users_and_rules_reach_all_shards() {
         "JSON.GET document",
         "VEMB vectors a",
         "BF.EXISTS seen a",
+        "ACL ROLES",
+        "ACL GETROLE reader",
         "BLESS GET precious",
         "BLESS GET seen",
         "TS.RANGE {u}sums - +",

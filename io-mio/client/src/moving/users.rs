@@ -1,4 +1,4 @@
-//! Gives the target those of the source's users that it lacks. Its own stay as they are: its servers and this tool log in with them.
+//! Gives the target those of the source's users and roles that it lacks. Its own stay as they are: its servers and this tool log in with them.
 
 use super::formats::Formats;
 use super::side::{Node, Side};
@@ -6,8 +6,41 @@ use super::{Failure, Outcome, Words, quoted, say};
 use crate::cluster::console::Tone;
 use std::collections::BTreeMap;
 
-/// Names, and their rules.
-type List = BTreeMap<Vec<u8>, Words>;
+/// Users and roles by name, with their rules.
+type List = BTreeMap<(Kind, Vec<u8>), Words>;
+
+/// In the order in which they are made.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Kind {
+    Role,
+    User,
+}
+
+impl Kind {
+    fn name(self) -> &'static str {
+        match self {
+            Kind::Role => "role",
+            Kind::User => "user",
+        }
+    }
+
+    /// The command that gives one of this kind exactly these rules, or deletes it.
+    fn command(self, name: &[u8], rules: Option<&Words>) -> Words {
+        let (action, reset) = match (self, rules) {
+            (Kind::Role, Some(_)) => (
+                "SETROLE",
+                "resetkeys resetchannels alldbs -@all clearselectors",
+            ),
+            (Kind::Role, None) => ("DELROLE", ""),
+            (Kind::User, Some(_)) => ("SETUSER", "reset"),
+            (Kind::User, None) => ("DELUSER", ""),
+        };
+        let start = [b"ACL", action.as_bytes(), name].into_iter();
+        let start = start.chain(reset.split_whitespace().map(str::as_bytes));
+        let rules = rules.into_iter().flatten().cloned();
+        start.map(Vec::from).chain(rules).collect()
+    }
+}
 
 /// See the module.
 #[derive(Default)]
@@ -27,18 +60,17 @@ impl Users {
     ) -> Outcome<[Vec<String>; 2]> {
         self.own = list(target)?;
         let (mut notes, mut warnings) = (Vec::new(), Vec::new());
-        for (name, rules) in list(source)? {
-            match (self.own.get(&name), check_rules(formats, &rules)) {
+        for (subject, rules) in list(source)? {
+            let (kind, name) = (subject.0.name(), quoted(&subject.1));
+            match (self.own.get(&subject), check_rules(formats, &rules)) {
                 (Some(own), _) if essence(own) == essence(&rules) => {}
                 (Some(_), _) => notes.push(format!(
-                    "The target keeps its own user {}, whose passwords or rights differ",
-                    quoted(&name)
+                    "The target keeps its own {kind} {name}, whose passwords or rights differ"
                 )),
                 (None, Ok(())) => {}
-                (None, Err(why)) => warnings.push(format!(
-                    "The user {} would not come along: {why}",
-                    quoted(&name)
-                )),
+                (None, Err(why)) => {
+                    warnings.push(format!("The {kind} {name} would not come along: {why}"))
+                }
             }
         }
         Ok([notes, warnings])
@@ -56,25 +88,14 @@ impl Users {
             !self.own.contains_key(name) && check_rules(formats, rules).is_ok()
         });
         let (present, mut commands) = (list(target)?, Vec::new());
-        let command = |words: &[&[u8]]| Vec::from_iter(words.iter().map(|word| word.to_vec()));
-        for name in self
-            .copied
-            .keys()
-            .filter(|name| !wanted.contains_key(*name))
-        {
-            commands.push(command(&[b"ACL", b"DELUSER", name]));
-        }
-        for (name, rules) in &wanted {
-            if self.copied.get(name) != Some(rules) || !present.contains_key(name) {
-                commands.push(
-                    [
-                        command(&[b"ACL", b"SETUSER", name, b"reset"]),
-                        rules.clone(),
-                    ]
-                    .concat(),
-                );
+        for (subject @ (kind, name), rules) in &wanted {
+            if self.copied.get(subject) != Some(rules) || !present.contains_key(subject) {
+                commands.push(kind.command(name, Some(rules)));
             }
         }
+        // A role can go only when no user holds it.
+        let gone = self.copied.keys().filter(|it| !wanted.contains_key(*it));
+        commands.extend(gone.rev().map(|(kind, name)| kind.command(name, None)));
         if !commands.is_empty() {
             change(target, &commands)?;
         }
@@ -95,7 +116,7 @@ fn change(target: &Side, commands: &[Words]) -> Outcome {
         for words in commands {
             node.attempt(words)?.map_err(|why| {
                 Failure::Fatal(format!(
-                    "The target refuses the user {}: {why}",
+                    "The target refuses the rules for {}: {why}",
                     quoted(&words[2])
                 ))
             })?;
@@ -121,17 +142,23 @@ fn list(side: &mut Side) -> Outcome<List> {
         for line in node.list(&["ACL", "LIST"])? {
             let words = Vec::from_iter(line.split(|byte| *byte == b' ').map(Vec::from));
             if let [kind, name, rules @ ..] = &words[..]
-                && kind == b"user"
+                && let Some(kind) = [Kind::Role, Kind::User]
+                    .into_iter()
+                    .find(|it| it.name().as_bytes() == kind)
             {
-                users.entry(name.clone()).or_insert_with(|| rules.to_vec());
+                users
+                    .entry((kind, name.clone()))
+                    .or_insert_with(|| rules.to_vec());
             }
         }
     }
     Ok(users)
 }
 
+/// Roles are checked by themselves.
 fn check_rules(formats: Formats, rules: &Words) -> Result<(), String> {
-    (formats.check_rules)(&Vec::from_iter(rules.iter().map(Vec::as_slice)))
+    let own = rules.iter().filter(|rule| !rule.starts_with(b"role="));
+    (formats.check_rules)(&Vec::from_iter(own.map(Vec::as_slice)))
 }
 
 /// Without the words that only some servers list.
