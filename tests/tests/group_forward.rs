@@ -332,14 +332,14 @@ fn a_reader_of_a_stream_misses_nothing_between_two_leaders() {
     assert_eq!(reader.reply().items()[0].items()[0], Value::bulk("stream"));
 }
 
-/// A request for each of these commands that has keys, reads or writes, and is no subscription.
+/// A request for each of these commands that has keys, reads or writes, and is no subscription and no EXEC.
 fn requests_on_data(commands: &Value) -> Vec<Vec<String>> {
     let mut requests = Vec::new();
     for facts in commands.items().iter().map(Value::items) {
         let (name, arity) = (facts[0].text(), facts[1].int().unwrap().unsigned_abs());
         let is_in = |category: &Value| ["@read", "@write"].contains(&&category.text()[..]);
         let uses_data = facts[6].items().iter().any(is_in) || !facts[8].items().is_empty();
-        if uses_data && !name.ends_with("subscribe") {
+        if uses_data && !name.ends_with("subscribe") && name != "exec" {
             let words = name.split('|').chain(std::iter::repeat("0"));
             requests.push(words.take(arity as usize).map(String::from).collect());
         }
@@ -470,8 +470,11 @@ fn a_witness_without_a_leader_confirms_subscriptions() {
     let Some(mut servers) = with_witness() else {
         return;
     };
-    servers[..2].iter_mut().for_each(Server::kill);
+    // A witness that has never heard a leader cannot tell which messages a subscriber has missed, and closes it.
     let mut conn = servers[2].conn();
+    conn.ok("SET key 1");
+    conn.ok("GET key");
+    servers[..2].iter_mut().for_each(Server::kill);
     assert_eq!(conn.run("SUBSCRIBE news").items()[0].text(), "subscribe");
     servers[..2].iter_mut().for_each(Server::restart);
     let first = is_whole(&servers);

@@ -202,7 +202,12 @@ fn commands_are_those_of_redis() {
     assert!(missing.is_empty(), "{missing:?}");
     let more: Vec<_> = ours
         .difference(&theirs)
-        .filter(|name| !name.contains("primar"))
+        // Valkey has these.
+        .filter(|name| {
+            !["primar", "role", "digest"]
+                .iter()
+                .any(|it| name.contains(it))
+        })
         .collect();
     assert!(more.is_empty(), "{more:?}");
     let [help, expected] = [0, 1].map(|n| {

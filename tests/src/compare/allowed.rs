@@ -17,6 +17,11 @@ pub(crate) struct Allowed {
 /// All intended differences.
 pub(crate) const ALLOWED: &[Allowed] = &[
     Allowed {
+        command: "exec",
+        why: "it takes conditions, as in Valkey 9.2",
+        is: |args, subject, oracle| args.len() > 1 && subject.is_error() && oracle.is_error(),
+    },
+    Allowed {
         command: "*",
         why: "effects are written as commands that Redis 7.0 knows",
         is: |_, subject, oracle| are_older_effects(subject, oracle),
