@@ -43,7 +43,7 @@ use std::process::ExitCode;
 use std::sync::atomic::AtomicBool;
 use suite::Suite;
 
-pub use {generator::Generator, latency::Measurement, pipeline::Batch};
+pub use {generator::Generator, latency::Measurement, pipeline::Batch, replies::ReplyCounter};
 
 /// The options, for help, manual pages and completions.
 pub fn command() -> clap::Command {

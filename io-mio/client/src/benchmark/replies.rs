@@ -8,7 +8,7 @@ const KEPT_BYTES: usize = 4 << 10;
 
 /// Finds the ends of replies that arrive in any pieces, in constant memory.
 #[derive(Default)]
-pub(crate) struct ReplyCounter {
+pub struct ReplyCounter {
     /// The part of a line that has arrived.
     line: Vec<u8>,
     /// The bytes that a string still has; an empty line follows them.
@@ -30,7 +30,7 @@ enum Kind {
 
 impl ReplyCounter {
     /// Returns how many replies end in these bytes. Those that are errors are also passed to `on_error`.
-    pub(crate) fn count<E: From<ProtocolError>>(
+    pub fn count<E: From<ProtocolError>>(
         &mut self,
         mut bytes: &[u8],
         mut on_error: impl FnMut(&[u8]) -> Result<(), E>,
