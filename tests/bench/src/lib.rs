@@ -9,6 +9,7 @@ mod cluster;
 mod commands;
 mod compression;
 mod data;
+mod every;
 mod files;
 mod hits;
 mod limit;
@@ -49,6 +50,8 @@ struct Arguments {
 enum Measurement {
     /// CPU time for each command under the loads of applications. Here the ratio is of the last server to the best other
     Applications(applications::Options),
+    /// CPU time of every command on small and large values, beside the best other server; exit code 1 if one fails on the last
+    Every(every::Options),
     /// CPU time of the server for each operation, and throughput
     Commands(commands::Options),
     /// Memory for each element of strings, hashes, lists, sets, sorted sets and streams, and for each connection
@@ -79,6 +82,7 @@ enum Measurement {
 pub fn run() -> ExitCode {
     let done = match Arguments::parse().measurement {
         Measurement::Applications(options) => applications::run(&options),
+        Measurement::Every(options) => every::run(&options),
         Measurement::Commands(options) => commands::run(&options),
         Measurement::Memory(options) => memory::run(&options),
         Measurement::Hits(options) => hits::run(&options),

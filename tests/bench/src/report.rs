@@ -42,6 +42,44 @@ pub(crate) fn figure(value: Option<f64>) -> String {
     }
 }
 
+/// The last figure, divided by the least of the others.
+pub(crate) fn ratio_to_best(figures: &[Option<f64>]) -> Option<f64> {
+    let (last, others) = figures.split_last()?;
+    ratio(*last, others.iter().flatten().copied().reduce(f64::min))
+}
+
+/// `None` if there are no ratios.
+pub(crate) fn geometric_mean(ratios: impl Iterator<Item = f64>) -> Option<f64> {
+    let logs: Vec<f64> = ratios.map(f64::ln).collect();
+    ratio(Some(logs.iter().sum()), Some(logs.len() as f64)).map(f64::exp)
+}
+
+fn cells_beside_best(name: &str, figures: &[Option<f64>]) -> Vec<String> {
+    let figures = figures.iter().copied().chain([ratio_to_best(figures)]);
+    let cells = [name.to_owned()].into_iter().chain(figures.map(figure));
+    cells.collect()
+}
+
+/// Shows a row of [`print_beside_best`] as progress.
+pub(crate) fn log_row(name: &str, figures: &[Option<f64>]) {
+    eprintln!("{}", cells_beside_best(name, figures).join("  "));
+}
+
+/// Prints a table with a column for each server, and one with the [`ratio_to_best`]. `what` is the title of the first.
+pub(crate) fn print_beside_best(
+    title: &str,
+    what: &str,
+    servers: &[Spec],
+    rows: impl Iterator<Item = (impl AsRef<str>, Vec<Option<f64>>)>,
+) {
+    let mut head = vec![what];
+    head.extend(servers.iter().map(|spec| spec.name.as_str()));
+    head.push("last to best other");
+    let rows = rows.map(|(name, figures)| cells_beside_best(name.as_ref(), &figures));
+    let table = comparison::table(&head, &Vec::from_iter(rows), head.len());
+    print!("\n{title}\n\n{table}");
+}
+
 /// A table with a column for each server, and a column with the ratio to the first for each of the others.
 pub(crate) struct Table {
     head: Vec<String>,
@@ -109,6 +147,13 @@ mod tests {
             table.rows,
             [["GET", "2.00", "1.00", "0.50"], ["NEW", "-", "1.00", "-"]]
         );
+    }
+
+    #[test]
+    fn the_last_server_is_compared_with_the_best_other() {
+        let figures = [Some(4.0), Some(2.0), None, Some(1.0)];
+        assert_eq!(ratio_to_best(&figures), Some(0.5));
+        assert_eq!(ratio_to_best(&figures[2..]), None);
     }
 
     #[test]

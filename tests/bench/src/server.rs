@@ -2,6 +2,8 @@
 
 use crate::Result;
 use crate::machine::Setup;
+use nix::time::ClockId;
+use nix::unistd::Pid;
 use redis::Connection;
 use std::fs::{self, File};
 use std::path::Path;
@@ -185,19 +187,26 @@ impl Server {
         let server = of(self.id())?;
         // A child may have ended.
         let running = self.children()?.into_iter().flat_map(of);
-        // Ticks are too coarse for short runs. The scheduler counts nanoseconds, but forgets threads that have ended.
-        let own = server.own.max(self.scheduled_seconds().unwrap_or(0.0));
-        Ok(own + server.ended_children + running.map(|child| child.own).sum::<f64>())
+        let children = server.ended_children + running.map(|child| child.own).sum::<f64>();
+        Ok(cpu_clock(self.id())? + children)
     }
 
-    /// CPU time of the threads that exist. <https://docs.kernel.org/scheduler/sched-stats.html>
-    fn scheduled_seconds(&self) -> Result<f64> {
-        let mut nanos = 0.0;
-        for thread in fs::read_dir(format!("/proc/{}/task", self.id()))? {
-            let text = fs::read_to_string(thread?.path().join("schedstat"))?;
-            nanos += text.split(' ').next().unwrap_or_default().parse::<f64>()?;
+    /// CPU time in seconds without that of children, once all threads sleep, or after a second.
+    ///
+    /// The clock of a running thread lags by up to a tick. The wait also takes in what a server does after its reply.
+    pub(crate) fn cpu_at_rest(&self) -> Result<f64> {
+        let end = Instant::now() + Duration::from_secs(1);
+        while self.is_running()? && Instant::now() < end {
+            thread::sleep(Duration::from_micros(20));
         }
-        Ok(nanos / 1e9)
+        cpu_clock(self.id())
+    }
+
+    fn is_running(&self) -> Result<bool> {
+        let threads = fs::read_dir(format!("/proc/{}/task", self.id()))?.flatten();
+        // A thread may have ended.
+        let mut stats = threads.flat_map(|thread| fs::read_to_string(thread.path().join("stat")));
+        Ok(stats.any(|stat| stat.contains(") R ")))
     }
 
     fn children(&self) -> Result<Vec<u32>> {
@@ -286,6 +295,12 @@ pub(crate) fn longest_turn(setup: &Setup, conn: &mut Connection) -> Result<f64> 
     Ok(micros
         .parse()
         .map_or(f64::NAN, |micros: f64| micros / 1000.0))
+}
+
+/// The seconds of CPU time of all threads that a process has had. Unlike the ticks of `/proc`, it counts nanoseconds.
+fn cpu_clock(process: u32) -> Result<f64> {
+    let clock = ClockId::pid_cpu_clock_id(Pid::from_raw(process.cast_signed()))?;
+    Ok(Duration::from(clock.now()?).as_secs_f64())
 }
 
 /// The seconds of CPU time in a `stat` file.

@@ -7,13 +7,13 @@ use crate::Result;
 use crate::data::VALUE;
 use crate::load::{RANDOM, generator};
 use crate::machine::Setup;
-use crate::report::figure;
+use crate::report::{figure, geometric_mean, log_row, print_beside_best, ratio_to_best};
 use crate::server::{Server, Spec, info};
 use clap::builder::PossibleValuesParser;
 use loads::{LOADS, Load};
 use random::Random;
 use redis::cmd;
-use reprise_client::benchmark::comparison::{medians, ratio, table};
+use reprise_client::benchmark::comparison::medians;
 use reprise_client::benchmark::{Batch, Measurement};
 
 #[derive(clap::Args)]
@@ -112,18 +112,11 @@ fn full_cache_cost(options: &Options, spec: &Spec) -> Result<f64> {
     Err("it evicts nothing".into())
 }
 
-/// The last figure, divided by the least of the others.
-fn ratio_to_best(figures: &[f64]) -> Option<f64> {
-    let (last, others) = figures.split_last()?;
-    ratio(Some(*last), others.iter().copied().reduce(f64::min))
-}
-
 /// The geometric mean of the mixed loads' ratios, and the worst of all.
 fn summary(ratios: &[(&str, f64)]) -> Option<String> {
     let (name, worst) = ratios.iter().max_by(|a, b| a.1.total_cmp(&b.1))?;
     let mixed = ratios.iter().filter(|(name, _)| *name != FULL_CACHE);
-    let logs: Vec<f64> = mixed.map(|(_, ratio)| ratio.ln()).collect();
-    let mean = ratio(Some(logs.iter().sum()), Some(logs.len() as f64)).map(f64::exp);
+    let mean = geometric_mean(mixed.map(|(_, ratio)| *ratio));
     Some(format!(
         "Geometric mean of the mixed loads: {}. Worst: {worst:.2} ({name}).",
         figure(mean)
@@ -143,19 +136,13 @@ pub(crate) fn run(options: &Options) -> Result<()> {
             };
             (cost.map(|cost| [Some(cost)])).map_err(|e| format!("{}, {name}: {e}", spec.name))
         })?;
-        let costs: Vec<f64> = found.into_iter().flatten().flatten().collect();
-        let ratio = ratio_to_best(&costs);
-        ratios.extend(ratio.map(|ratio| (name.as_str(), ratio)));
-        let mut row = vec![name.clone()];
-        row.extend(costs.into_iter().map(Some).chain([ratio]).map(figure));
-        eprintln!("{}", row.join("  "));
-        rows.push(row);
+        let costs = found.into_flattened();
+        ratios.extend(ratio_to_best(&costs).map(|ratio| (name.as_str(), ratio)));
+        log_row(name, &costs);
+        rows.push((name, costs));
     }
-    let mut head = vec!["load"];
-    head.extend(servers.iter().map(|spec| spec.name.as_str()));
-    head.push("last to best other");
-    println!("\nCPU time of the server for each command, in microseconds\n");
-    print!("{}", table(&head, &rows, head.len()));
+    let title = "CPU time of the server for each command, in microseconds";
+    print_beside_best(title, "load", servers, rows.into_iter());
     if let Some(summary) = summary(&ratios) {
         println!("\n{summary}");
     }
@@ -165,12 +152,6 @@ pub(crate) fn run(options: &Options) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_last_server_is_compared_with_the_best_other() {
-        assert_eq!(ratio_to_best(&[4.0, 2.0, 8.0, 1.0]), Some(0.5));
-        assert_eq!(ratio_to_best(&[1.0]), None);
-    }
 
     #[test]
     fn the_full_cache_may_be_the_worst_but_is_not_in_the_mean() {

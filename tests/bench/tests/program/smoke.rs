@@ -125,6 +125,38 @@ fn commands_are_measured() {
 }
 
 #[test]
+fn every_command_has_a_case_that_works_or_a_reason() {
+    let replies = bench("every", &["--check"]);
+    assert!(replies.contains("HLEN h:{k}: [int(10)]"), "{replies}");
+}
+
+#[test]
+fn the_matching_cases_are_measured() {
+    let tables = bench("every", &["--match", "hl*n"]);
+    for row in ["hash 10: HLEN h:{k}", "hash 10000: HLEN h:{k}"] {
+        assert_eq!(figures(&tables, row).len(), 3, "{tables}");
+    }
+    assert_eq!(figures(&tables, "all")[0], 2.0, "{tables}");
+}
+
+#[test]
+fn growth_is_measured_at_ten_times_the_size() {
+    let tables = bench("every", &["--match", "ACL USERS", "--growth"]);
+    assert_eq!(figures(&tables, "users 1000: ACL USERS").len(), 3);
+    assert!(tables.contains("grow faster than their work"), "{tables}");
+}
+
+#[test]
+fn a_case_that_fails_on_the_last_server_fails_the_run() {
+    let output = run("every", "--rename-command PING other", &["--match", "PING"]);
+    let [tables, message] =
+        [&output.stdout, &output.stderr].map(|out| String::from_utf8_lossy(out));
+    assert_eq!(output.status.code(), Some(1), "{message}");
+    assert!(message.contains("unknown command 'PING'"), "{message}");
+    assert_eq!(figures(&tables, "connection: PING").len(), 1, "{tables}");
+}
+
+#[test]
 fn memory_is_measured() {
     let tables = bench("memory", &["--elements", "20000"]);
     let [first, second, _ratio] = figures(&tables, "string of 100 bytes")[..] else {

@@ -1,0 +1,189 @@
+//! One case on one server: batches of its commands, between the steps that keep the data steady.
+
+use super::session::{Requests, Session};
+use super::subject::{Scale, Subject};
+use super::table::{Case, Section};
+use super::template::{Template, Values};
+use crate::Result;
+use crate::data::scatter;
+use crate::server::Server;
+use redis::Value;
+use std::time::Instant;
+
+/// The most repetitions in a batch.
+const BATCH_MAX: u64 = 1000;
+
+/// A batch needs no more bytes of requests and replies than this to hide the cost of system calls.
+const BATCH_BYTES: f64 = 256.0 * 1024.0;
+
+/// A case that is ready to be sent.
+pub(super) struct Trial<'a> {
+    case: &'a Case,
+    server: &'a Server,
+    clients: &'a mut [Session],
+    session: Session,
+    scale: Scale,
+    values: Values<'static>,
+    /// The repetitions that were sent.
+    done: u64,
+    /// `{head}` and `{reply}`.
+    kept: [Vec<u8>; 2],
+    /// The bytes of requests and replies in the latest timed batch.
+    traffic: usize,
+}
+
+impl<'a> Trial<'a> {
+    /// Loads the data if need be, and sends the case's first step.
+    pub(super) fn new(
+        subject: &'a mut Subject<'_>,
+        section: &Section,
+        case: &'a Case,
+        scale: Scale,
+    ) -> Result<Trial<'a>> {
+        let values = subject.values(scale);
+        let (server, clients) = subject.prepare(section, scale)?;
+        let mut trial = Trial {
+            case,
+            server,
+            clients,
+            session: Session::open(server.port)?,
+            scale,
+            values,
+            done: 0,
+            kept: Default::default(),
+            traffic: 0,
+        };
+        trial.send_untimed(&case.first, 1)?;
+        Ok(trial)
+    }
+
+    /// Sends one batch, and returns its replies. Fails if one of them shows that no work was done.
+    pub(super) fn check(&mut self, repetitions: u64) -> Result<Vec<Value>> {
+        let repetitions = if self.case.is_single { 1 } else { repetitions };
+        let mut replies = Vec::new();
+        self.batch(repetitions, |trial, requests| {
+            trial.send_timed(requests)?;
+            replies = trial.session.replies()?;
+            Ok(())
+        })?;
+        match replies.iter().find(|reply| is_zero(reply)) {
+            Some(reply) if !self.case.may_be_zero => Err(format!("no work: {reply:?}").into()),
+            _ => Ok(replies),
+        }
+    }
+
+    /// Warms the server up with growing batches. Returns how many repetitions suit a run of this length.
+    pub(super) fn calibrate(&mut self, seconds: f64) -> Result<u64> {
+        // A batch that deletes elements leaves nine in ten.
+        let most = match self.case.is_single {
+            true => 1,
+            false => (self.scale.keys * self.scale.size / 10).clamp(1, BATCH_MAX),
+        };
+        let mut repetitions = 1;
+        loop {
+            let before = self.server.cpu_at_rest()?;
+            self.batch(repetitions, Trial::send_timed)?;
+            let used = self.server.cpu_at_rest()? - before;
+            let room = (seconds / 2.0 / used).min(BATCH_BYTES / self.traffic as f64);
+            let fitting = ((repetitions as f64 * room) as u64).clamp(1, most);
+            if fitting <= repetitions * 10 && (repetitions > 1 || room < 2.0 || most == 1) {
+                return Ok(fitting);
+            }
+            repetitions = fitting.min(repetitions * 10);
+        }
+    }
+
+    /// The server's CPU time for one repetition, in microseconds, from batches that take this long in all.
+    pub(super) fn cost(&mut self, repetitions: u64, seconds: f64) -> Result<f64> {
+        let (began, first, mut used) = (Instant::now(), self.done, 0.0);
+        while self.done == first || began.elapsed().as_secs_f64() < seconds {
+            self.batch(repetitions, |trial, requests| {
+                let before = trial.server.cpu_at_rest()?;
+                trial.send_timed(requests)?;
+                used += trial.server.cpu_at_rest()? - before;
+                Ok(())
+            })?;
+        }
+        Ok(used * 1e6 / (self.done - first) as f64)
+    }
+
+    fn batch(
+        &mut self,
+        repetitions: u64,
+        send: impl FnOnce(&mut Self, &Requests) -> Result<()>,
+    ) -> Result<()> {
+        let case = self.case;
+        self.send_untimed(&case.before, repetitions)?;
+        let requests = self.encode(&case.timed, repetitions);
+        send(self, &requests)?;
+        self.clients.iter_mut().try_for_each(Session::drain)?;
+        if !case.after.is_empty() {
+            let requests = self.encode(&case.after, repetitions);
+            self.session.exchange(&requests)?;
+        }
+        self.done += repetitions;
+        Ok(())
+    }
+
+    fn send_timed(&mut self, requests: &Requests) -> Result<()> {
+        self.session.exchange(requests)?;
+        self.traffic = requests.bytes.len() + self.session.received;
+        Ok(())
+    }
+
+    /// Keeps the last reply, if the commands are sent once.
+    fn send_untimed(&mut self, commands: &Template, repetitions: u64) -> Result<()> {
+        if commands.is_empty() {
+            return Ok(());
+        }
+        self.session.exchange(&self.encode(commands, repetitions))?;
+        if (self.case.is_single || std::ptr::eq(commands, &self.case.first))
+            && let Some(reply) = self.session.replies()?.last()
+        {
+            self.kept = [<[Value]>::first, <[Value]>::last].map(|end| leaf(reply, end));
+        }
+        Ok(())
+    }
+
+    fn encode(&self, commands: &Template, repetitions: u64) -> Requests {
+        let Scale { size, keys } = self.scale;
+        let mut requests = Requests::default();
+        for i in self.done..self.done + repetitions {
+            let k = i % keys;
+            // The step is a prime, so all elements of a key come before the first comes again.
+            let r = (i / keys * 7919 + scatter(k) % size) % size;
+            let [head, reply] = &self.kept;
+            let values = Values {
+                i,
+                k,
+                r,
+                head,
+                reply,
+                ..self.values
+            };
+            commands.encode(values, &mut requests);
+        }
+        requests
+    }
+}
+
+/// The text of the value at one end of a reply.
+fn leaf(reply: &Value, end: fn(&[Value]) -> Option<&Value>) -> Vec<u8> {
+    match reply {
+        Value::Array(values) => end(values).map(|one| leaf(one, end)).unwrap_or_default(),
+        Value::BulkString(bytes) => bytes.clone(),
+        Value::SimpleString(text) => text.clone().into(),
+        Value::Int(number) => number.to_string().into(),
+        _ => Vec::new(),
+    }
+}
+
+/// Whether the reply is like those for a missing key.
+fn is_zero(reply: &Value) -> bool {
+    match reply {
+        Value::Nil | Value::Int(..=0) => true,
+        Value::BulkString(bytes) => matches!(&bytes[..], b"" | b"0" | b"[]"),
+        Value::Array(values) => values.iter().all(is_zero),
+        _ => false,
+    }
+}
