@@ -3,7 +3,7 @@
 use crate::Result;
 use crate::data::{VALUE, scatter};
 use crate::machine::Setup;
-use crate::replication::wait_until;
+use crate::replication::{AT_ONCE, wait_until};
 use crate::report::{Table, medians};
 use crate::server::{Server, Spec, info, new_dir};
 use redis::cluster::{ClusterClient, cluster_pipe};
@@ -28,6 +28,9 @@ pub(crate) struct Options {
     #[arg(long, default_value_t = 2000, value_parser = clap::value_parser!(u32).range(500..=60_000))]
     node_timeout: u32,
 }
+
+/// The slots of a cluster.
+pub(crate) const SLOTS: u16 = 16384;
 
 /// Clients, each of which sends a request, waits for its reply, and pauses.
 const CLIENTS: u64 = 4;
@@ -54,7 +57,13 @@ pub(crate) fn run(options: &Options) -> Result<()> {
 }
 
 fn measure(options: &Options, spec: &Spec) -> Result<[f64; 6]> {
-    let mut nodes = create(options, spec)?;
+    let timeout = options.node_timeout.to_string();
+    let mut nodes = create(
+        &options.setup,
+        spec,
+        6,
+        &["--cluster-node-timeout", &timeout],
+    )?;
     let client = ClusterClient::new([("127.0.0.1", nodes[0].port)])?;
     fill(&client, options.keys)?;
     let (began, is_over) = (Instant::now(), AtomicBool::new(false));
@@ -99,37 +108,51 @@ fn redis_cli(options: &Options, words: &str) -> Result<()> {
     }
 }
 
-/// Three primaries, and then their replicas in any order.
-fn create(options: &Options, spec: &Spec) -> Result<Vec<Server>> {
-    let (setup, timeout) = (&options.setup, options.node_timeout.to_string());
-    let directives = [
-        "--cluster-enabled",
-        "yes",
-        "--cluster-node-timeout",
-        &timeout,
-        "--repl-diskless-sync-delay",
-        "0",
-    ];
-    let start = |n| Server::start_on(setup, spec, &directives, setup.port + n, new_dir()?);
-    let nodes = (0..6).map(start).collect::<Result<Vec<Server>>>()?;
-    let addresses: Vec<String> = nodes
+/// Starts three primaries, and then replicas of them in the same order. The nodes' ports are followed by those of the bus.
+pub(crate) fn create(
+    setup: &Setup,
+    spec: &Spec,
+    count: u16,
+    directives: &[&str],
+) -> Result<Vec<Server>> {
+    let start = |n: u16| {
+        let bus = (setup.port + count + n).to_string();
+        let own = ["--cluster-enabled", "yes", "--cluster-port", &bus];
+        let directives = [&own, AT_ONCE, directives].concat();
+        Server::start_on(setup, spec, &directives, setup.port + n, new_dir()?)
+    };
+    let nodes = (0..count).map(start).collect::<Result<Vec<Server>>>()?;
+    let mut conns = nodes
         .iter()
-        .map(|node| format!("127.0.0.1:{}", node.port))
-        .collect();
-    redis_cli(
-        options,
-        &format!(
-            "--cluster create {} --cluster-replicas 1 --cluster-yes",
-            addresses.join(" ")
-        ),
-    )?;
-    for (at, node) in nodes.iter().enumerate() {
-        let mut conn = node.connect()?;
+        .map(Server::connect)
+        .collect::<Result<Vec<_>>>()?;
+    for (n, conn) in (0..).zip(&mut conns) {
+        cmd("CLUSTER").arg(("SET-CONFIG-EPOCH", n + 1)).exec(conn)?;
+        if n < 3 {
+            let slots = (n * SLOTS / 3, (n + 1) * SLOTS / 3 - 1);
+            cmd("CLUSTER").arg(("ADDSLOTSRANGE", slots)).exec(conn)?;
+        }
+    }
+    for (n, conn) in (0..).zip(&mut conns) {
+        for port in setup.port..setup.port + n {
+            cmd("CLUSTER")
+                .arg(("MEET", "127.0.0.1", port, port + count))
+                .exec(conn)?;
+        }
+    }
+    for at in 0..conns.len() {
+        let primary: String = cmd("CLUSTER").arg("MYID").query(&mut conns[at % 3])?;
+        let conn = &mut conns[at];
         wait_until("the cluster is up", || {
-            let state: String = cmd("CLUSTER").arg("INFO").query(&mut conn)?;
-            let is_fed = at < 3 || info(&mut conn, "replication", "master_link_status")? == "up";
-            Ok(state.contains("cluster_state:ok") && is_fed)
+            let state: String = cmd("CLUSTER").arg("INFO").query(conn)?;
+            Ok(state.contains("cluster_state:ok"))
         })?;
+        if at >= 3 {
+            cmd("CLUSTER").arg(("REPLICATE", primary)).exec(conn)?;
+            wait_until("a replica has its primary's data", || {
+                Ok(info(conn, "replication", "master_link_status")? == "up")
+            })?;
+        }
     }
     Ok(nodes)
 }

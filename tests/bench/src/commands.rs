@@ -58,6 +58,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
                 clients: options.clients,
                 threads: 1,
                 tls: options.tls,
+                reconnects: false,
                 options: &[],
             };
             let found = compare(&setup, workload, &manner)?;

@@ -59,6 +59,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
                 clients: options.clients,
                 threads: 1,
                 tls: false,
+                reconnects: false,
                 options: settings,
             };
             let found = compare(setup, Workload::named("SET")?, &manner)?;

@@ -9,6 +9,7 @@ mod cluster;
 mod commands;
 mod compression;
 mod data;
+mod doors;
 mod every;
 mod files;
 mod hits;
@@ -52,6 +53,8 @@ enum Measurement {
     Applications(applications::Options),
     /// CPU time of every command on small and large values, beside the best other server; exit code 1 if one fails on the last
     Every(every::Options),
+    /// CPU time of a request on each way in: pipelines, TLS, new connections, subscribers, workers, memcached, clusters, groups
+    Doors(doors::Options),
     /// CPU time of the server for each operation, and throughput
     Commands(commands::Options),
     /// Memory for each element of strings, hashes, lists, sets, sorted sets and streams, and for each connection
@@ -83,6 +86,7 @@ pub fn run() -> ExitCode {
     let done = match Arguments::parse().measurement {
         Measurement::Applications(options) => applications::run(&options),
         Measurement::Every(options) => every::run(&options),
+        Measurement::Doors(options) => doors::run(&options),
         Measurement::Commands(options) => commands::run(&options),
         Measurement::Memory(options) => memory::run(&options),
         Measurement::Hits(options) => hits::run(&options),

@@ -13,7 +13,7 @@ pub(crate) struct Setup {
     /// Servers as [NAME=]COMMAND; ratios are to the first
     #[arg(required = true, value_name = "SERVER")]
     pub servers: Vec<Spec>,
-    /// Port of the server under test; replicas, sentinels and TLS use the next five
+    /// Port of the server under test; further servers, TLS and the bus of a cluster use up to eleven more
     #[arg(long, default_value_t = 16379)]
     pub port: u16,
     /// Repetitions, of which the median counts

@@ -23,7 +23,8 @@ pub(crate) struct Options {
     down_after: u32,
 }
 
-const AT_ONCE: &[&str] = &["--repl-diskless-sync-delay", "0"];
+/// Options with which a full synchronisation begins without a delay.
+pub(crate) const AT_ONCE: &[&str] = &["--repl-diskless-sync-delay", "0"];
 
 pub(crate) fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
@@ -46,6 +47,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         clients: 50,
         threads: 1,
         tls: false,
+        reconnects: false,
         options: AT_ONCE,
     };
     let workload = Workload::named("SET")?;
@@ -71,7 +73,7 @@ fn full_sync(setup: &Setup, spec: &Spec, keys: u64) -> Result<f64> {
     let primary = Server::start(setup, spec, AT_ONCE)?;
     let mut conn = primary.connect()?;
     load(&mut conn, strings(keys, &VALUE[..16]))?;
-    let replica = start_beside(setup, spec, 1)?;
+    let replica = start_beside(setup, spec, AT_ONCE, 1)?;
     let mut watcher = replica.connect()?;
     let began = Instant::now();
     follow(&replica, &primary)?;
@@ -86,7 +88,7 @@ fn full_sync(setup: &Setup, spec: &Spec, keys: u64) -> Result<f64> {
 fn failover(options: &Options, spec: &Spec) -> Result<f64> {
     let setup = &options.setup;
     let primary = Server::start(setup, spec, AT_ONCE)?;
-    let _replicas = two_replicas(setup, spec, &primary)?;
+    let _replicas = two_replicas(setup, spec, &primary, AT_ONCE)?;
     let file = format!(
         "sentinel monitor main 127.0.0.1 {} 2\n\
          sentinel down-after-milliseconds main {}\n\
@@ -125,10 +127,9 @@ fn with_replicas<T>(
     measure: impl FnOnce() -> Result<T>,
 ) -> Result<T> {
     const DIRECTIVE: &str = "min-replicas-to-ack";
-    let _replicas = two_replicas(setup, spec, primary)?;
+    let _replicas = two_replicas(setup, spec, primary, AT_ONCE)?;
     let mut conn = primary.connect()?;
-    let known: Vec<String> = cmd("CONFIG").arg(&["GET", DIRECTIVE]).query(&mut conn)?;
-    if !known.is_empty() {
+    if primary.has_directive(DIRECTIVE)? {
         cmd("CONFIG")
             .arg(&["SET", DIRECTIVE])
             .arg(acks)
@@ -142,8 +143,15 @@ fn with_replicas<T>(
     }
 }
 
-fn two_replicas(setup: &Setup, spec: &Spec, primary: &Server) -> Result<[Server; 2]> {
-    let replicas = [start_beside(setup, spec, 1)?, start_beside(setup, spec, 2)?];
+/// Starts two replicas with these options, and waits until they get the primary's writes.
+pub(crate) fn two_replicas(
+    setup: &Setup,
+    spec: &Spec,
+    primary: &Server,
+    options: &[&str],
+) -> Result<[Server; 2]> {
+    let start = |n| start_beside(setup, spec, options, n);
+    let replicas = [start(1)?, start(2)?];
     for replica in &replicas {
         follow(replica, primary)?;
     }
@@ -156,10 +164,10 @@ fn two_replicas(setup: &Setup, spec: &Spec, primary: &Server) -> Result<[Server;
 }
 
 /// Starts the `n`th further server, on the clients' cores.
-fn start_beside(setup: &Setup, spec: &Spec, n: u16) -> Result<Server> {
+fn start_beside(setup: &Setup, spec: &Spec, options: &[&str], n: u16) -> Result<Server> {
     let mut beside = setup.clone();
     beside.server_cores.clone_from(&setup.client_cores);
-    Server::start_on(&beside, spec, AT_ONCE, setup.port + n, new_dir()?)
+    Server::start_on(&beside, spec, options, setup.port + n, new_dir()?)
 }
 
 fn follow(replica: &Server, primary: &Server) -> Result<()> {

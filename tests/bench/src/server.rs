@@ -6,6 +6,8 @@ use nix::time::ClockId;
 use nix::unistd::Pid;
 use redis::Connection;
 use std::fs::{self, File};
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command};
 use std::str::FromStr;
@@ -101,7 +103,7 @@ impl Server {
             .arg("--dir")
             .arg(dir.path());
         command.args(given).args(options);
-        Server::spawn(setup, spec, command, port, dir)
+        Server::spawn(setup, spec, command, port, dir, Server::answers)
     }
 
     /// Starts the server's program as a sentinel with this configuration.
@@ -116,7 +118,18 @@ impl Server {
         fs::write(&file, format!("bind 127.0.0.1\nport {port}\n{text}"))?;
         let mut command = setup.command(&setup.server_cores, &spec.words[0]);
         command.arg(file).arg("--sentinel");
-        Server::spawn(setup, spec, command, port, dir)
+        Server::spawn(setup, spec, command, port, dir, Server::answers)
+    }
+
+    /// Starts memcached, with one thread for its clients.
+    pub(crate) fn start_memcached(setup: &Setup, spec: &Spec) -> Result<Server> {
+        let mut command = setup.command(&setup.server_cores, &spec.words[0]);
+        command.args(["-l", "127.0.0.1", "-p", &setup.port.to_string()]);
+        // Root must name a user. For others that has no effect.
+        command.args(["-U", "0", "-t", "1", "-m", "2048", "-u", "root"]);
+        command.args(&spec.words[1..]);
+        let answers = |server: &Server| server.memcached_id().is_ok_and(|id| id == server.id());
+        Server::spawn(setup, spec, command, setup.port, new_dir()?, answers)
     }
 
     fn spawn(
@@ -125,6 +138,7 @@ impl Server {
         mut command: Command,
         port: u16,
         dir: TempDir,
+        answers: fn(&Server) -> bool,
     ) -> Result<Server> {
         let log = dir.path().join("bench.log");
         let output = File::create(&log)?;
@@ -140,7 +154,7 @@ impl Server {
             start: Duration::ZERO,
             dir: Some(dir),
         };
-        while !server.answers() {
+        while !answers(&server) {
             let ended = server.child.try_wait()?.is_some();
             if ended || began.elapsed() > START {
                 let log = fs::read_to_string(&log).unwrap_or_default();
@@ -158,6 +172,21 @@ impl Server {
         let info = |section, field| info(&mut self.connect()?, section, field);
         info("server", "process_id").is_ok_and(|id| id == self.child.id().to_string())
             && info("persistence", "loading").is_ok_and(|loading| loading != "1")
+    }
+
+    /// The process id that memcached tells at the server's port.
+    fn memcached_id(&self) -> Result<u32> {
+        let (mut stream, mut line) = (TcpStream::connect(("127.0.0.1", self.port))?, String::new());
+        stream.write_all(b"stats\r\n")?;
+        BufReader::new(stream).read_line(&mut line)?;
+        Ok(line.trim_start_matches("STAT pid ").trim_end().parse()?)
+    }
+
+    /// Whether CONFIG GET knows this name.
+    pub(crate) fn has_directive(&self, name: &str) -> Result<bool> {
+        let mut conn = self.connect()?;
+        let known: Vec<String> = redis::cmd("CONFIG").arg(&["GET", name]).query(&mut conn)?;
+        Ok(!known.is_empty())
     }
 
     /// A new connection.
@@ -259,6 +288,17 @@ impl Drop for Server {
     }
 }
 
+/// Microseconds of CPU time of these servers together for each request that `send` counts.
+pub(crate) fn cpu_us_for_each(
+    servers: &[Server],
+    send: impl FnOnce() -> Result<u64>,
+) -> Result<f64> {
+    let cpu = || servers.iter().map(Server::cpu).sum::<Result<f64>>();
+    let before = cpu()?;
+    let requests = send()?;
+    Ok((cpu()? - before) * 1e6 / requests as f64)
+}
+
 /// An empty directory for a server.
 pub(crate) fn new_dir() -> Result<TempDir> {
     Ok(tempfile::Builder::new()
@@ -346,7 +386,7 @@ fn share_of(process: u32) -> Result<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::io::{Read, Write};
+    use std::io::Read;
     use std::process::Stdio;
 
     /// A process that has started, and waits for input.

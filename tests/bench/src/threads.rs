@@ -47,6 +47,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         clients: options.clients,
         threads: 2,
         tls: options.tls,
+        reconnects: false,
         options: &[],
     };
     for name in &options.commands {

@@ -8,7 +8,7 @@ use crate::report::medians;
 use crate::server::{Server, Spec, connect, info, new_dir};
 use redis::{Connection, cmd};
 use reprise_client::benchmark::comparison::Figures;
-use reprise_client::benchmark::{Batch, Measurement};
+use reprise_client::benchmark::{Batch, Generator, Measurement};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
@@ -261,6 +261,8 @@ pub(crate) struct RunOptions<'a> {
     /// Threads of the generator.
     pub threads: u32,
     pub tls: bool,
+    /// Whether each pipeline has a new connection.
+    pub reconnects: bool,
     /// Options for the server.
     pub options: &'a [&'a str],
 }
@@ -333,14 +335,23 @@ impl Workload {
         manner: &RunOptions<'_>,
         requests: u64,
     ) -> Result<[f64; 2]> {
-        let before = server.cpu()?;
-        let sent = self.send(setup, manner, requests)?;
-        let cpu_us = (server.cpu()? - before) * 1e6;
+        // The handshakes of TLS are no cost of the requests.
+        let clients = self.clients(setup, manner, &format!("-n {requests}"))?;
+        let (sent, before) = clients.run_after(&[self.batch()], || server.cpu())?;
+        let cpu_us = (server.cpu()? - before?) * 1e6;
         Ok([cpu_us / sent.answered as f64, sent.throughput() / 1000.0])
     }
 
-    /// `length` is the option that ends the run.
+    fn batch(&self) -> Batch {
+        Batch::default().with(self.words)
+    }
+
     fn run(&self, setup: &Setup, manner: &RunOptions<'_>, length: &str) -> Result<Measurement> {
+        Ok(self.clients(setup, manner, length)?.run(&[self.batch()])?)
+    }
+
+    /// `length` is the option that ends the run.
+    fn clients(&self, setup: &Setup, manner: &RunOptions<'_>, length: &str) -> Result<Generator> {
         let RunOptions {
             clients,
             pipeline,
@@ -356,9 +367,11 @@ impl Workload {
             true => (tls_port(setup), "--tls --insecure"),
             false => (setup.port, ""),
         };
-        let options =
-            format!("-c {clients} -P {pipeline} --threads {threads} -r {range} {tls} {length}");
-        Ok(generator(port, &options)?.run(&[Batch::default().with(self.words)])?)
+        let keep_alive = u8::from(!manner.reconnects);
+        let options = format!(
+            "-c {clients} -P {pipeline} -k {keep_alive} --threads {threads} -r {range} {tls} {length}"
+        );
+        generator(port, &options)
     }
 
     /// The number of requests for a run of the wanted length, from a short run on the first server that has the command.

@@ -45,8 +45,18 @@ impl Generator {
     /// Sends the batches in turn, again and again, for `-n` or `--duration`. For `-n`, `-P` and `--rate`, a batch is
     /// one request.
     pub fn run(&self, batches: &[Batch]) -> Result<Measurement, Error> {
+        Ok(self.run_after(batches, || ())?.0)
+    }
+
+    /// Like [`Generator::run`]. Calls `connected` when the connections are made, before the first request.
+    pub fn run_after<T>(
+        &self,
+        batches: &[Batch],
+        connected: impl FnOnce() -> T,
+    ) -> Result<(Measurement, T), Error> {
         let clients = measure::connect(&self.options, &self.server)?;
-        self.prepare(batches).finish(clients, None)
+        let done = connected();
+        Ok((self.prepare(batches).finish(clients, None)?, done))
     }
 
     /// Sends the batches for as long as `work` takes. All requests that were due until then are waited for.

@@ -8,13 +8,14 @@ use crate::data::VALUE;
 use crate::load::{RANDOM, generator};
 use crate::machine::Setup;
 use crate::report::{figure, geometric_mean, log_row, print_beside_best, ratio_to_best};
-use crate::server::{Server, Spec, info};
+use crate::server::{Server, Spec, cpu_us_for_each, info};
 use clap::builder::PossibleValuesParser;
 use loads::{LOADS, Load};
 use random::Random;
 use redis::cmd;
 use reprise_client::benchmark::comparison::medians;
 use reprise_client::benchmark::{Batch, Measurement};
+use std::slice;
 
 #[derive(clap::Args)]
 pub(crate) struct Options {
@@ -59,14 +60,12 @@ fn start(options: &Options, spec: &Spec, settings: &str) -> Result<Server> {
 fn cost(server: &Server, send: impl FnOnce() -> Result<Measurement>) -> Result<f64> {
     let mut conn = server.connect()?;
     let errors = info(&mut conn, "stats", "total_error_replies")?;
-    let before = server.cpu()?;
-    let sent = send()?;
-    let cpu_us = (server.cpu()? - before) * 1e6;
+    let cpu_us = cpu_us_for_each(slice::from_ref(server), || Ok(send()?.answered))?;
     // The generator does not look into the reply to EXEC.
     if info(&mut conn, "stats", "total_error_replies")? != errors {
         return Err("a command in a transaction got an error".into());
     }
-    Ok(cpu_us / sent.answered as f64)
+    Ok(cpu_us)
 }
 
 /// Each of 32 connections of a limited user sends one batch, and waits for its replies.

@@ -157,6 +157,19 @@ fn a_case_that_fails_on_the_last_server_fails_the_run() {
 }
 
 #[test]
+fn doors_are_measured() {
+    let tables = bench("doors", &["--keys", "100"]);
+    let rows = tables.lines().filter(|line| line.contains(": "));
+    let names = rows.filter_map(|row| Some(row.split('|').nth(1)?.trim()));
+    // The first is the head of the table.
+    let measured: Vec<_> = names
+        .skip(1)
+        .map(|name| figures(&tables, name).len())
+        .collect();
+    assert_eq!(measured, [3; 32], "{tables}");
+}
+
+#[test]
 fn memory_is_measured() {
     let tables = bench("memory", &["--elements", "20000"]);
     let [first, second, _ratio] = figures(&tables, "string of 100 bytes")[..] else {
