@@ -55,7 +55,7 @@ enum Measurement {
     Every(every::Options),
     /// CPU time of a request on each way in: pipelines, TLS, new connections, subscribers, workers, memcached, clusters, groups
     Doors(doors::Options),
-    /// CPU time of the server for each operation, and throughput
+    /// CPU time and throughput of a few common commands, from many clients on a million keys
     Commands(commands::Options),
     /// Memory for each element of strings, hashes, lists, sets, sorted sets and streams, and for each connection
     Memory(memory::Options),

@@ -1,7 +1,7 @@
-//! The measured commands, and their data.
+//! The commands that many clients repeat, and their data.
 
 use crate::Result;
-use crate::data::{VALUE, collection, load, scatter, strings};
+use crate::data::{VALUE, collection, load, strings};
 use crate::load::{RANDOM, generator, with_crowd};
 use crate::machine::Setup;
 use crate::report::medians;
@@ -16,8 +16,6 @@ use std::{fs, thread};
 pub(crate) struct Workload {
     pub name: &'static str,
     words: &'static [&'static str],
-    /// [`RANDOM`] is less than this; 0 stands for the number of keys.
-    range: u64,
     /// Creates the data. Called with the number of keys and of requests.
     fill: fn(&mut Connection, u64, u64) -> Result<()>,
     /// Maximum number of requests, because of memory or time.
@@ -28,22 +26,18 @@ pub(crate) struct Workload {
 
 const KEY: &str = "key:__rand_int__";
 const MEMBER: &str = "element:__rand_int__";
-const SMALL: u64 = 100_000;
 const SCRIPT: &str = "return redis.call('GET', KEYS[1])";
-const LIBRARY: &str = "#!lua name=bench\nredis.register_function('bench_get', \
-                       function(keys) return redis.call('GET', keys[1]) end)";
 
 const PLAIN: Workload = Workload {
     name: "",
     words: &[],
-    range: 0,
     fill: |_, _, _| Ok(()),
     most: 20_000_000,
     crowd: None,
 };
 
 /// The default workloads of `reprise-bench commands`.
-pub(crate) const USUAL: [&str; 11] = [
+pub(crate) const USUAL: [&str; 10] = [
     "SET",
     "GET",
     "INCR",
@@ -52,7 +46,6 @@ pub(crate) const USUAL: [&str; 11] = [
     "SADD",
     "HSET",
     "ZADD",
-    "ZPOPMIN",
     "LRANGE_100",
     "MSET_10",
 ];
@@ -106,13 +99,6 @@ pub(crate) static WORKLOADS: &[Workload] = &[
         ..PLAIN
     },
     Workload {
-        name: "ZPOPMIN",
-        words: &["ZPOPMIN", "zset"],
-        fill: |c, _, n| fill_sorted_set(c, n),
-        most: 1_000_000,
-        ..PLAIN
-    },
-    Workload {
         name: "LRANGE_100",
         words: &["LRANGE", "list", "0", "99"],
         fill: |c, _, _| fill_list(c, 500),
@@ -128,39 +114,6 @@ pub(crate) static WORKLOADS: &[Workload] = &[
         ..PLAIN
     },
     Workload {
-        name: "SADD_SMALL",
-        words: &["SADD", "set:__rand_int__", MEMBER],
-        range: SMALL,
-        most: 2_000_000,
-        ..PLAIN
-    },
-    Workload {
-        name: "HSET_SMALL",
-        words: &["HSET", "hash:__rand_int__", MEMBER, "value"],
-        range: SMALL,
-        most: 2_000_000,
-        ..PLAIN
-    },
-    Workload {
-        name: "ZADD_SMALL",
-        words: &["ZADD", "zset:__rand_int__", RANDOM, MEMBER],
-        range: SMALL,
-        most: 2_000_000,
-        ..PLAIN
-    },
-    Workload {
-        name: "ZRANK",
-        words: &["ZRANK", "zset", MEMBER],
-        fill: |c, n, _| fill_sorted_set(c, n),
-        ..PLAIN
-    },
-    Workload {
-        name: "ZRANGEBYSCORE_10",
-        words: &["ZRANGEBYSCORE", "zset", RANDOM, "+inf", "LIMIT", "0", "10"],
-        fill: |c, n, _| fill_sorted_set(c, n),
-        ..PLAIN
-    },
-    Workload {
         name: "XADD",
         words: &["XADD", "stream", "*", "field", VALUE],
         most: 3_000_000,
@@ -173,27 +126,9 @@ pub(crate) static WORKLOADS: &[Workload] = &[
         ..PLAIN
     },
     Workload {
-        name: "FCALL",
-        words: &["FCALL", "bench_get", "1", KEY],
-        fill: fill_function,
-        ..PLAIN
-    },
-    Workload {
         name: "PUBLISH_1000",
         words: &["PUBLISH", "news", VALUE],
         crowd: Some((1000, &["SUBSCRIBE", "news"])),
-        ..PLAIN
-    },
-    Workload {
-        name: "INFO_10000",
-        words: &["INFO"],
-        crowd: Some((10_000, &["PING"])),
-        ..PLAIN
-    },
-    Workload {
-        name: "CLIENT_LIST_10000",
-        words: &["CLIENT", "LIST"],
-        crowd: Some((10_000, &["PING"])),
         ..PLAIN
     },
 ];
@@ -219,22 +154,6 @@ fn fill_list(conn: &mut Connection, items: u64) -> Result<()> {
             command.arg(VALUE);
         }),
     )
-}
-
-fn fill_sorted_set(conn: &mut Connection, members: u64) -> Result<()> {
-    load(
-        conn,
-        collection("ZADD", "zset", members, |command, n| {
-            command
-                .arg(scatter(n) % members)
-                .arg(format!("element:{n:012}"));
-        }),
-    )
-}
-
-fn fill_function(conn: &mut Connection, keys: u64, _: u64) -> Result<()> {
-    cmd("FUNCTION").arg("LOAD").arg(LIBRARY).exec(conn)?;
-    fill_strings(conn, keys, 0)
 }
 
 /// Waits for the rewrites of an append-only file that the filling has caused: they are no cost of the measured requests.
@@ -290,9 +209,6 @@ impl Workload {
         measure: impl FnOnce(&Server) -> Result<T>,
     ) -> Result<T> {
         let mut options = manner.options.to_vec();
-        if self.crowd.is_some() {
-            options.extend(["--maxclients", "12000"]);
-        }
         let dir = new_dir()?;
         let tls = [dir.path().join("tls.crt"), dir.path().join("tls.key")];
         let [certificate, key] = tls
@@ -353,23 +269,19 @@ impl Workload {
     /// `length` is the option that ends the run.
     fn clients(&self, setup: &Setup, manner: &RunOptions<'_>, length: &str) -> Result<Generator> {
         let RunOptions {
+            keys,
             clients,
             pipeline,
             threads,
             ..
         } = manner;
-        let range = if self.range == 0 {
-            manner.keys
-        } else {
-            self.range
-        };
         let (port, tls) = match manner.tls {
             true => (tls_port(setup), "--tls --insecure"),
             false => (setup.port, ""),
         };
         let keep_alive = u8::from(!manner.reconnects);
         let options = format!(
-            "-c {clients} -P {pipeline} -k {keep_alive} --threads {threads} -r {range} {tls} {length}"
+            "-c {clients} -P {pipeline} -k {keep_alive} --threads {threads} -r {keys} {tls} {length}"
         );
         generator(port, &options)
     }

@@ -108,10 +108,10 @@ fn commands_are_measured() {
         "--pipelines",
         "2",
         "--commands",
-        "SET,ZPOPMIN,FCALL,PUBLISH_1000",
+        "SET,LPOP,EVAL,PUBLISH_1000",
     ];
     let tables = bench("commands", &options);
-    for name in ["SET", "ZPOPMIN", "FCALL", "PUBLISH_1000"] {
+    for name in ["SET", "LPOP", "EVAL", "PUBLISH_1000"] {
         assert!(
             !figures(&tables, &format!("{name}, 2")).is_empty(),
             "{tables}"
