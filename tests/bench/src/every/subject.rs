@@ -96,6 +96,7 @@ impl<'a> Subject<'a> {
         let users = dir.path().join("users.acl");
         fs::write(&users, "")?;
         let options = section.options.replace("{spare}", &self.spare.to_string());
+        let options = options.replace("{port}", &self.port.to_string());
         let options = options.replace("{users}", &users.to_string_lossy());
         let options = shlex::split(&options).ok_or("a quote is not closed")?;
         let options: Vec<&str> = options.iter().map(String::as_str).collect();

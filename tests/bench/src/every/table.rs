@@ -15,7 +15,7 @@
 //! | `data: COMMANDS` | fills the server: for each key if it has `{k}`, and for each element if it has `{j}` |
 //! | `await: COMMAND` | like `data:`, and is repeated until it gets no error |
 //! | `clients: COMMANDS` | as many further connections as the size says send this, each with its own `{j}` |
-//! | `options: WORDS` | for the server's command line. `{users}` is an empty file |
+//! | `options: WORDS` | for the server's command line. `{port}` is its port, and `{users}` an empty file |
 //! | `servers: pair` | a second server listens on `{spare}` |
 //! | `servers: sentinel` | the same, and the measured one is a sentinel |
 //!

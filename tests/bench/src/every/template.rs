@@ -15,7 +15,7 @@
 //! | `{words:COUNT,SEED}` | so many words of a language with few frequent words and many rare ones |
 //! | `{word:RANK}` | one of these words; 1 is the most frequent |
 //! | `{vector:DIMENSIONS,SEED}` | 32-bit floats |
-//! | `{head}`, `{reply}` | the first and the last value in the last reply of `first`, or of `before` in a `single` case |
+//! | `{reply}`, `{reply:0}` | the last value, or that at this place, in the last reply of `first`, or of `before` in a `single` case |
 //! | `{newline}` | the end of a line |
 //!
 //! A brace that no small letter follows is ordinary text.
@@ -40,8 +40,7 @@ pub(super) struct Values<'a> {
     pub k: u64,
     pub r: u64,
     pub spare: u16,
-    pub head: &'a [u8],
-    pub reply: &'a [u8],
+    pub reply: &'a [Vec<u8>],
 }
 
 enum Item {
@@ -54,8 +53,8 @@ enum Piece {
     Number(Expression),
     /// With its length and its seed.
     Generated(Generate, Expression, Expression),
-    Head,
-    Reply,
+    /// A value of the kept reply; without a place, the last.
+    Reply(Option<usize>),
 }
 
 type Generate = fn(&mut Vec<u8>, u64, u64);
@@ -164,8 +163,8 @@ impl Piece {
     fn parse(text: &str) -> Result<Piece> {
         let (name, arguments) = text.split_once(':').unwrap_or((text, ""));
         let generate: Generate = match name {
-            "head" => return Ok(Piece::Head),
-            "reply" => return Ok(Piece::Reply),
+            "reply" if arguments.is_empty() => return Ok(Piece::Reply(None)),
+            "reply" => return Ok(Piece::Reply(Some(arguments.parse()?))),
             "newline" => return Ok(Piece::Literal("\n".into())),
             "text" => write_text,
             "vector" => write_vector,
@@ -187,8 +186,10 @@ impl Piece {
             Piece::Generated(generate, len, seed) => {
                 generate(out, len.value(values), scatter(seed.value(values)));
             }
-            Piece::Head => out.extend_from_slice(values.head),
-            Piece::Reply => out.extend_from_slice(values.reply),
+            Piece::Reply(place) => {
+                let value = place.map_or(values.reply.last(), |place| values.reply.get(place));
+                out.extend_from_slice(value.map_or(&[], Vec::as_slice));
+            }
         }
     }
 }
@@ -288,7 +289,7 @@ mod tests {
         let values = Values {
             n: 3,
             k: 7,
-            reply: b"last",
+            reply: &[b"first".into(), b"last".into()],
             ..Values::default()
         };
         let template = Template::parse(text).unwrap();
@@ -303,6 +304,7 @@ mod tests {
             expand("A '{\"a\": {n}}'; B {reply}"),
             ["A_{\"a\": 3}", "B_last"]
         );
+        assert_eq!(expand("{reply:0}"), ["first"]);
         assert_eq!(expand("{text:n*7}")[0].len(), 21);
         assert_ne!(expand("{words:5,1}"), expand("{words:5,2}"));
         assert!(Template::parse("GET {key}").is_err());

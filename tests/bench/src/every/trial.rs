@@ -26,8 +26,8 @@ pub(super) struct Trial<'a> {
     values: Values<'static>,
     /// The repetitions that were sent.
     done: u64,
-    /// `{head}` and `{reply}`.
-    kept: [Vec<u8>; 2],
+    /// The values for `{reply}`.
+    kept: Vec<Vec<u8>>,
     /// The bytes of requests and replies in the latest timed batch.
     traffic: usize,
 }
@@ -50,10 +50,11 @@ impl<'a> Trial<'a> {
             scale,
             values,
             done: 0,
-            kept: Default::default(),
+            kept: Vec::new(),
             traffic: 0,
         };
         trial.send_untimed(&case.first, 1)?;
+        trial.keep_reply()?;
         Ok(trial)
     }
 
@@ -114,13 +115,13 @@ impl<'a> Trial<'a> {
     ) -> Result<()> {
         let case = self.case;
         self.send_untimed(&case.before, repetitions)?;
+        if case.is_single && !case.before.is_empty() {
+            self.keep_reply()?;
+        }
         let requests = self.encode(&case.timed, repetitions);
         send(self, &requests)?;
         self.clients.iter_mut().try_for_each(Session::drain)?;
-        if !case.after.is_empty() {
-            let requests = self.encode(&case.after, repetitions);
-            self.session.exchange(&requests)?;
-        }
+        self.send_untimed(&case.after, repetitions)?;
         self.done += repetitions;
         Ok(())
     }
@@ -131,17 +132,17 @@ impl<'a> Trial<'a> {
         Ok(())
     }
 
-    /// Keeps the last reply, if the commands are sent once.
     fn send_untimed(&mut self, commands: &Template, repetitions: u64) -> Result<()> {
-        if commands.is_empty() {
-            return Ok(());
-        }
-        self.session.exchange(&self.encode(commands, repetitions))?;
-        if (self.case.is_single || std::ptr::eq(commands, &self.case.first))
-            && let Some(reply) = self.session.replies()?.last()
-        {
-            self.kept = [<[Value]>::first, <[Value]>::last].map(|end| leaf(reply, end));
-        }
+        self.session.exchange(&self.encode(commands, repetitions))
+    }
+
+    fn keep_reply(&mut self) -> Result<()> {
+        self.kept = self
+            .session
+            .replies()?
+            .pop()
+            .map(leaves)
+            .unwrap_or_default();
         Ok(())
     }
 
@@ -152,13 +153,11 @@ impl<'a> Trial<'a> {
             let k = i % keys;
             // The step is a prime, so all elements of a key come before the first comes again.
             let r = (i / keys * 7919 + scatter(k) % size) % size;
-            let [head, reply] = &self.kept;
             let values = Values {
                 i,
                 k,
                 r,
-                head,
-                reply,
+                reply: &self.kept,
                 ..self.values
             };
             commands.encode(values, &mut requests);
@@ -167,13 +166,13 @@ impl<'a> Trial<'a> {
     }
 }
 
-/// The text of the value at one end of a reply.
-fn leaf(reply: &Value, end: fn(&[Value]) -> Option<&Value>) -> Vec<u8> {
+/// The strings and numbers in a reply, as text.
+fn leaves(reply: Value) -> Vec<Vec<u8>> {
     match reply {
-        Value::Array(values) => end(values).map(|one| leaf(one, end)).unwrap_or_default(),
-        Value::BulkString(bytes) => bytes.clone(),
-        Value::SimpleString(text) => text.clone().into(),
-        Value::Int(number) => number.to_string().into(),
+        Value::Array(values) => values.into_iter().flat_map(leaves).collect(),
+        Value::BulkString(bytes) => vec![bytes],
+        Value::SimpleString(text) => vec![text.into()],
+        Value::Int(number) => vec![number.to_string().into()],
         _ => Vec::new(),
     }
 }
