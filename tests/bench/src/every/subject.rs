@@ -8,10 +8,14 @@ use crate::machine::Setup;
 use crate::replication::wait_until;
 use crate::server::{Server, Spec, info, new_dir};
 use redis::cmd;
-use std::fs;
+use std::time::Duration;
+use std::{fs, thread};
 
 /// Data is sent in pieces of about this length.
 const LOAD_BYTES: usize = 64 << 10;
+
+/// A server is idle if it hardly works for this long.
+const IDLE_SPAN: Duration = Duration::from_millis(2);
 
 /// How much data a section gets.
 #[derive(Clone, Copy, PartialEq)]
@@ -157,6 +161,11 @@ impl Running {
             let client = self.clients.push_mut(Session::open(self.server.port)?);
             client.exchange(&requests)?;
         }
-        Ok(())
+        // What the data leaves for the background, such as a graph of vectors, is no cost of the first case.
+        wait_until("the server is idle", || {
+            let before = self.server.cpu_at_rest()?;
+            thread::sleep(IDLE_SPAN);
+            Ok(self.server.cpu_at_rest()? - before < IDLE_SPAN.as_secs_f64() / 5.0)
+        })
     }
 }
