@@ -75,6 +75,22 @@ fn missing_rights_are_listed() {
 }
 
 #[test]
+fn a_check_finds_that_blessings_or_the_stream_of_a_group_are_forbidden() {
+    let [source, target] = [Form::Group, Form::Server].map(Site::of_reprise);
+    let Some((source, target)) = source.zip(target) else {
+        return;
+    };
+    for site in [&source, &target] {
+        site.entry().ok("ACL SETUSER ann on >pw ~* &* +@all -bless");
+    }
+    let [from, to] = [&source, &target].map(|site| site.url().replace("//", "//ann:pw@"));
+    let said = Move::start(&from, &to, &["--check"]).fails_with("BLESS GET, BLESS SCAN.");
+    for text in ["BLESS CLEAR, BLESS SET.", "Only a user with all rights"] {
+        assert!(said.contains(text), "{said}");
+    }
+}
+
+#[test]
 fn a_target_that_is_too_small_is_refused_and_then_loses_nothing_silently() {
     let Some((source, target)) = servers() else {
         return;

@@ -13,11 +13,13 @@ const AT_SOURCE: &[&str] = &[
     "ACL LIST", "CLIENT PAUSE 0 write", "CLIENT UNPAUSE", "CONFIG GET x", "CONFIG SET x y", "DBSIZE", "DUMP k", "EXISTS k", "MODULE LIST",
     "PSYNC ? -1", "PTTL k", "REPLCONF capa eof", "ROLE", "SCAN 0", "SELECT 0", "TYPE k",
 ];
-const AT_SOURCE_FROM_7: &[&str] = &["FUNCTION DUMP", "PEXPIRETIME k"];
+#[rustfmt::skip]
+const AT_SOURCE_FROM_7: &[&str] = &["BLESS GET k", "BLESS SCAN 0 no-evict", "FUNCTION DUMP", "PEXPIRETIME k"];
 #[rustfmt::skip]
 const AT_TARGET: &[&str] = &[
-    "ACL LIST", "ACL SETUSER x", "CONFIG GET x", "DUMP k", "FLUSHALL", "FT._LIST", "FUNCTION FLUSH", "FUNCTION LIST", "FUNCTION RESTORE x",
-    "MODULE LIST", "PEXPIRETIME k", "RESTORE k 0 x", "SCAN 0", "SELECT 0", "UNLINK k",
+    "ACL LIST", "ACL SETUSER x", "BLESS CLEAR k no-evict", "BLESS SET k no-evict", "CONFIG GET x", "DUMP k", "FLUSHALL", "FT._LIST",
+    "FUNCTION FLUSH", "FUNCTION LIST", "FUNCTION RESTORE x", "MODULE LIST", "PEXPIRETIME k", "RESTORE k 0 x", "SCAN 0", "SELECT 0",
+    "UNLINK k",
 ];
 
 /// The directives whose names begin like this decide what becomes of data.
@@ -52,6 +54,7 @@ pub(super) fn run(job: &mut Job) -> Outcome {
         let newer = if is_new { AT_SOURCE_FROM_7 } else { &[] };
         found.rights(&job.source, &[AT_SOURCE, newer].concat())?;
         found.rights(&job.target, AT_TARGET)?;
+        found.replication(&job.source)?;
     }
     if found.errors.is_empty() {
         found.room(job)?;
@@ -142,8 +145,10 @@ impl Findings {
             for line in commands {
                 let mut words = Vec::from_iter(line.split(' '));
                 let is_refused = match node.connection.query(&words) {
+                    // A server without BLESS has no blessings.
                     Err(Error::Server(why)) => {
-                        why.starts_with("NOPERM") || why.starts_with("ERR unknown")
+                        why.starts_with("NOPERM")
+                            || why.starts_with("ERR unknown") && words[0] != "BLESS"
                     }
                     _ => false,
                 };
@@ -159,6 +164,18 @@ impl Findings {
                     quoted(user),
                     lacking.join(", ")
                 ));
+            }
+        }
+        Ok(())
+    }
+
+    /// A group's stream has its users, so the right to PSYNC is not enough. A member says so before it looks at the offset.
+    fn replication(&mut self, source: &Side) -> Outcome {
+        for login in source.primaries().filter(|_| source.is_group()) {
+            if let Err(why) = Node::open(&login)?.attempt(&["PSYNC", "?", "none"])?
+                && let Some(why) = why.strip_prefix("NOPERM ")
+            {
+                self.errors.push(format!("{} says: {why}", login.address));
             }
         }
         Ok(())

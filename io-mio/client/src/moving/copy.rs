@@ -364,7 +364,8 @@ fn has_blessings(source: &mut Side) -> Outcome<bool> {
     for db in source.databases() {
         source.select(db)?;
         for node in &mut source.nodes {
-            let has_command = node.attempt(&["BLESS", "SCAN", "0", "NO-EVICT"])?.is_ok();
+            let probe = node.attempt(&["BLESS", "SCAN", "0", "NO-EVICT"])?;
+            let has_command = !probe.is_err_and(|why| why.starts_with("ERR unknown"));
             let mut cursor = has_command.then(|| String::from("0"));
             while let Some(at) = cursor {
                 let keys;
