@@ -37,4 +37,5 @@ pub mod slot_set;
 pub mod stream;
 pub mod times;
 pub mod varint;
+pub mod vectorise;
 pub mod zset;
