@@ -16,6 +16,7 @@
 //! operations in the same order as in Redis, so that equal registers give equal results.
 
 use super::size_class::size_class;
+use super::vectorise::vectorised;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write as _;
@@ -225,15 +226,9 @@ fn dense_set(registers: &mut [u8], index: usize, value: u8) {
 /// See [`Corrupt`]; the string is unchanged.
 pub fn add(bytes: &mut Vec<u8>, element: &[u8], max_sparse: usize) -> Result<bool, Corrupt> {
     let (index, value) = place(element);
-    raise(bytes, index, value, max_sparse)
-}
-
-/// Raises a register to at least `value`; see [`add`].
-fn raise(bytes: &mut Vec<u8>, index: usize, value: u8, max_sparse: usize) -> Result<bool, Corrupt> {
-    match encoding(bytes) {
-        Some(Encoding::Sparse) => sparse_raise(bytes, index, value, max_sparse),
-        Some(Encoding::Dense) => Ok(dense_raise(bytes, index, value)),
-        None => Err(Corrupt),
+    match encoding(bytes).ok_or(Corrupt)? {
+        Encoding::Sparse => sparse_raise(bytes, (index, value), max_sparse, &mut { Resume::START }),
+        Encoding::Dense => Ok(dense_raise(bytes, index, value)),
     }
 }
 
@@ -246,25 +241,43 @@ fn dense_raise(bytes: &mut [u8], index: usize, value: u8) -> bool {
     raised
 }
 
+/// A run of the sparse encoding from which higher registers can be searched.
+#[derive(Clone, Copy)]
+struct Resume {
+    /// Where the run begins in the string.
+    at: usize,
+    /// The run's first register.
+    first: usize,
+}
+
+impl Resume {
+    const START: Resume = Resume {
+        at: HEADER,
+        first: 0,
+    };
+}
+
+/// Raises a register to at least `value`; see [`add`]. Searches from `resume`, and moves that on.
 fn sparse_raise(
     bytes: &mut Vec<u8>,
-    index: usize,
-    value: u8,
+    (index, value): (usize, u8),
     max_sparse: usize,
+    resume: &mut Resume,
 ) -> Result<bool, Corrupt> {
     if value > MAX_SPARSE_VALUE {
         to_dense(bytes)?;
         return Ok(dense_raise(bytes, index, value));
     }
-    // Finds the run that contains the register, and the start of the run before it.
-    let (mut at, mut before, mut first) = (HEADER, HEADER, 0);
+    // Finds the run that contains the register, and the two before it. The last of those may be joined with the next, so
+    // the search for a higher register must begin at the other.
+    let (Resume { mut at, mut first }, mut before) = (*resume, *resume);
     let run = loop {
         let run = Run::read(&bytes[at..]).ok_or(Corrupt)?;
         if index < first + run.len {
             break run;
         }
+        (*resume, before) = (before, Resume { at, first });
         first += run.len;
-        before = at;
         at += run.size;
     };
     if run.value >= value {
@@ -283,7 +296,7 @@ fn sparse_raise(
         bytes.reserve_exact(size_class(total) - bytes.len());
     }
     bytes.splice(at..at + run.size, patch);
-    join(bytes, before);
+    join(bytes, before.at);
     forget_count(bytes);
     Ok(true)
 }
@@ -353,9 +366,7 @@ fn each_run(bytes: &[u8], mut visit: impl FnMut(usize, Run)) -> Result<(), Corru
 /// See [`Corrupt`]; some registers may have changed.
 pub fn merge_into(registers: &mut Registers, bytes: &[u8]) -> Result<(), Corrupt> {
     if encoding(bytes) == Some(Encoding::Dense) {
-        each_dense(&bytes[HEADER..], |index, value| {
-            registers[index] = registers[index].max(value);
-        });
+        merge_dense(registers, &bytes[HEADER..]);
         return Ok(());
     }
     each_run(bytes, |first, run| {
@@ -365,15 +376,56 @@ pub fn merge_into(registers: &mut Registers, bytes: &[u8]) -> Result<(), Corrupt
     })
 }
 
-/// Calls `visit` with each register of the dense encoding, reading four registers from three bytes at a time.
-#[inline]
-fn each_dense(registers: &[u8], mut visit: impl FnMut(usize, u8)) {
-    for (four, bytes) in registers.as_chunks::<3>().0.iter().enumerate() {
-        let word = u32::from_le_bytes([bytes[0], bytes[1], bytes[2], 0]);
-        for i in 0..4 {
-            visit(four * 4 + i, (word >> (6 * i)) as u8 & 63);
-        }
-    }
+/// The four registers in three bytes of the dense encoding.
+#[inline(always)]
+fn unpack([a, b, c]: [u8; 3]) -> [u8; 4] {
+    [
+        a & 63,
+        a >> 6 | (b & 15) << 2,
+        b >> 4 | (c & 3) << 4,
+        c >> 2,
+    ]
+}
+
+/// Raises `registers` to those of the dense encoding.
+fn merge_dense(registers: &mut Registers, dense: &[u8]) {
+    vectorised(
+        #[inline(always)]
+        || {
+            for (four, three) in
+                (registers.as_chunks_mut::<4>().0.iter_mut()).zip(dense.as_chunks().0)
+            {
+                let [a, b, c, d] = unpack(*three);
+                *four = [
+                    a.max(four[0]),
+                    b.max(four[1]),
+                    c.max(four[2]),
+                    d.max(four[3]),
+                ];
+            }
+        },
+    );
+}
+
+/// Raises the registers of the dense encoding to `registers`.
+fn raise_dense(dense: &mut [u8], registers: &Registers) {
+    vectorised(
+        #[inline(always)]
+        || {
+            for (three, four) in
+                (dense.as_chunks_mut().0.iter_mut()).zip(registers.as_chunks::<4>().0)
+            {
+                let [a, b, c, d] = unpack(*three);
+                let [a, b, c, d] = [
+                    a.max(four[0]),
+                    b.max(four[1]),
+                    c.max(four[2]),
+                    d.max(four[3]),
+                ];
+                *three = [a | b << 6, b >> 2 | c << 4, c >> 4 | d << 2];
+            }
+        },
+    );
 }
 
 /// Raises the registers of a string that [`encoding`] accepts to `registers`.
@@ -385,12 +437,16 @@ pub fn raise_all(
     registers: &Registers,
     max_sparse: usize,
 ) -> Result<(), Corrupt> {
-    for (index, value) in registers
-        .iter()
-        .enumerate()
-        .filter(|(_, value)| **value > 0)
-    {
-        raise(bytes, index, *value, max_sparse)?;
+    let mut resume = Resume::START;
+    let (groups, _) = registers.as_chunks::<16>();
+    for (number, group) in groups.iter().enumerate().filter(|it| *it.1 != [0; 16]) {
+        for (index, &value) in (number * 16..).zip(group).filter(|it| *it.1 > 0) {
+            if encoding(bytes).ok_or(Corrupt)? == Encoding::Dense {
+                raise_dense(&mut bytes[HEADER..], registers);
+                return Ok(());
+            }
+            sparse_raise(bytes, (index, value), max_sparse, &mut resume)?;
+        }
     }
     Ok(())
 }
@@ -400,31 +456,47 @@ pub fn raise_all(
 /// # Errors
 /// See [`Corrupt`].
 pub fn count(bytes: &[u8]) -> Result<u64, Corrupt> {
-    let mut histogram = [0; 64];
     if encoding(bytes) == Some(Encoding::Dense) {
-        each_dense(&bytes[HEADER..], |_, value| {
-            histogram[usize::from(value)] += 1
-        });
-    } else {
-        let mut index = 0;
-        let mut runs = Runs(&bytes[HEADER..]);
-        for run in runs.by_ref() {
-            histogram[usize::from(run.value)] += run.len;
-            index += run.len;
-        }
-        if index != REGISTERS || !runs.0.is_empty() {
-            return Err(Corrupt);
-        }
+        return Ok(count_registers(&registers(bytes)));
     }
+    let (mut histogram, mut others) = ([0; 64], 0);
+    each_run(bytes, |_, run| {
+        histogram[usize::from(run.value)] += run.len;
+        others += run.len;
+    })?;
+    histogram[0] = REGISTERS - others;
     Ok(estimate(&histogram))
 }
 
-/// Estimates the cardinality from the registers.
+/// Estimates the cardinality from the registers, which are below 64.
 pub fn count_registers(registers: &Registers) -> u64 {
+    /// The registers of a block have few different values, and an eighth of them can be counted in a byte.
+    const BLOCK: usize = 1024;
+    const BYTES: u64 = u64::from_ne_bytes([1; 8]);
     let mut histogram = [0; 64];
-    for register in registers {
-        histogram[usize::from(register & 63)] += 1;
-    }
+    vectorised(
+        #[inline(always)]
+        || {
+            for block in registers.as_chunks::<BLOCK>().0 {
+                let (mut least, mut most, mut left) = (u8::MAX, 0, BLOCK);
+                for register in block {
+                    (least, most) = (least.min(*register), most.max(*register));
+                }
+                for value in least..most {
+                    // Only a register above the value carries into the seventh bit.
+                    let (offset, mut counts) = (BYTES * u64::from(63 - value), 0u64);
+                    for word in block.as_chunks().0 {
+                        let carries = u64::from_ne_bytes(*word).wrapping_add(offset) >> 6 & BYTES;
+                        counts = counts.wrapping_add(carries);
+                    }
+                    let above: usize = counts.to_ne_bytes().map(usize::from).iter().sum();
+                    histogram[usize::from(value)] += left - above;
+                    left = above;
+                }
+                histogram[usize::from(most)] += left;
+            }
+        },
+    );
     estimate(&histogram)
 }
 
@@ -476,7 +548,7 @@ fn tau(mut x: f64) -> f64 {
 pub fn registers(bytes: &[u8]) -> Registers {
     let mut registers = [0; REGISTERS];
     if encoding(bytes) == Some(Encoding::Dense) {
-        each_dense(&bytes[HEADER..], |index, value| registers[index] = value);
+        merge_dense(&mut registers, &bytes[HEADER..]);
     }
     registers
 }
@@ -648,6 +720,38 @@ mod tests {
             raise_all(&mut third, &merged, max_sparse).unwrap();
             prop_assert_eq!(count(&third), count(&one));
             prop_assert!(encoding(&one) == Some(Encoding::Dense) || one.len() <= max_sparse.max(18));
+        }
+
+        #[test]
+        fn raising_all_registers_equals_raising_each(
+            old in proptest::collection::vec((0usize..300, 1u8..3), 0..200),
+            new in proptest::collection::vec((0usize..300, prop_oneof![99 => 1u8..3, 1 => 1u8..64]), 0..200),
+            max_sparse in 0usize..400,
+        ) {
+            let raise = |bytes: &mut Vec<u8>, (index, value)| match encoding(bytes).unwrap() {
+                Encoding::Dense => dense_raise(bytes, index, value),
+                Encoding::Sparse => sparse_raise(bytes, (index, value), max_sparse, &mut { Resume::START }).unwrap(),
+            };
+            let (mut each, mut wanted) = (empty(), [0; REGISTERS]);
+            old.into_iter().for_each(|register| _ = raise(&mut each, register));
+            new.into_iter().for_each(|(index, value)| wanted[index] = value);
+            let mut all = each.clone();
+            raise_all(&mut all, &wanted, max_sparse).unwrap();
+            (wanted.into_iter().enumerate().filter(|it| it.1 > 0)).for_each(|register| _ = raise(&mut each, register));
+            prop_assert_eq!(all, each);
+        }
+
+        #[test]
+        fn dense_registers_are_read_and_counted_as_one_by_one(pattern in proptest::collection::vec(any::<u8>(), 1..200)) {
+            let mut dense = empty();
+            to_dense(&mut dense).unwrap();
+            dense[HEADER..].iter_mut().zip(pattern.iter().cycle()).for_each(|(byte, new)| *byte = *new);
+            let mut histogram = [0; 64];
+            for (index, value) in registers(&dense).into_iter().enumerate() {
+                prop_assert_eq!(value, dense_get(&dense[HEADER..], index));
+                histogram[usize::from(value)] += 1;
+            }
+            prop_assert_eq!(count(&dense), Ok(estimate(&histogram)));
         }
 
         #[test]
