@@ -1,9 +1,12 @@
 //! Strings as bitmaps: bit 0 is the highest bit of the first byte. Counting, searching, combining (BITOP), and integers
-//! of any width at any offset (BITFIELD); processed word by word.
+//! of any width at any offset (BITFIELD).
 
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use smallvec::SmallVec;
+
+use super::vectorise::vectorised;
 
 /// The operations of BITOP. Shorter bitmaps are padded with zeros.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,7 +57,7 @@ const BLOCK: usize = 8192;
 pub type Sources<'a> = SmallVec<&'a [u8], 8>;
 
 /// Drops sources that have no bytes from `start` on and so make no difference there: all but the first source and one other.
-pub fn drop_ended(sources: &mut Sources<'_>, start: usize) {
+fn drop_ended(sources: &mut Sources<'_>, start: usize) {
     let (mut is_first, mut has_ended) = (true, false);
     sources.retain(|source| {
         core::mem::take(&mut is_first)
@@ -66,121 +69,131 @@ pub fn drop_ended(sources: &mut Sources<'_>, start: usize) {
 /// Combines bitmaps. The result is as long as the longest source.
 pub fn combine(operation: Operation, sources: &[&[u8]]) -> Vec<u8> {
     let len = sources.iter().map(|source| source.len()).max().unwrap_or(0);
-    let mut out = alloc::vec![0u8; len];
-    let mut twice = [0u8; BLOCK];
-    let mut sources = Sources::from(sources);
-    for (number, block) in out.chunks_mut(BLOCK).enumerate() {
-        let (start, len) = (number * BLOCK, block.len());
-        drop_ended(&mut sources, start);
-        let mut parts = sources.iter().map(|source| {
-            let from = start.min(source.len());
-            &source[from..source.len().min(start + len)]
-        });
-        let first = parts.next().unwrap_or(&[]);
-        match operation {
-            Operation::And => {
-                block[..first.len()].copy_from_slice(first);
-                let mut shortest = first.len();
-                for part in parts {
-                    fold(block, part, |a, b| a & b);
-                    shortest = shortest.min(part.len());
-                }
-                block[shortest..].fill(0);
-            }
-            Operation::Or | Operation::Xor => {
-                block[..first.len()].copy_from_slice(first);
-                for part in parts {
-                    if operation == Operation::Or {
-                        fold(block, part, |a, b| a | b);
-                    } else {
-                        fold(block, part, |a, b| a ^ b);
-                    }
-                }
-            }
-            Operation::Not => {
-                block[..first.len()].copy_from_slice(first);
-                block.iter_mut().for_each(|byte| *byte = !*byte);
-            }
-            Operation::AndOr | Operation::Diff | Operation::Diff1 => {
-                for part in parts {
-                    fold(block, part, |a, b| a | b);
-                }
-                match operation {
-                    Operation::AndOr => {
-                        fold(block, first, |a, b| a & b);
-                        block[first.len()..].fill(0);
-                    }
-                    Operation::Diff => {
-                        fold(block, first, |a, b| !a & b);
-                        block[first.len()..].fill(0);
-                    }
-                    _ => fold(block, first, |a, b| a & !b),
-                }
-            }
-            Operation::One => {
-                let twice = &mut twice[..block.len()];
-                twice.fill(0);
-                block[..first.len()].copy_from_slice(first);
-                for part in parts {
-                    for ((once, twice), new) in block.iter_mut().zip(&mut *twice).zip(part) {
-                        *twice |= *once & new;
-                        *once ^= new;
-                    }
-                }
-                fold(block, twice, |a, b| a & !b);
-            }
-        }
-    }
+    let mut out = Vec::with_capacity(len);
+    combine_up_to(operation, &mut Sources::from(sources), &mut out, len);
     out
 }
 
-/// Sets `a[i] = f(a[i], b[i])` for each byte in `b`; simple enough for the compiler to vectorise.
-#[inline]
+/// Extends `out`, the beginning of what [`combine`] returns, to `end` bytes. Sources that no longer matter are dropped.
+pub fn combine_up_to(
+    operation: Operation,
+    sources: &mut Sources<'_>,
+    out: &mut Vec<u8>,
+    end: usize,
+) {
+    let mut twice = Vec::new();
+    for start in (out.len()..end).step_by(BLOCK) {
+        drop_ended(sources, start);
+        let range = start..end.min(start + BLOCK);
+        vectorised(
+            #[inline(always)]
+            || append_block(operation, sources, range, out, &mut twice),
+        );
+    }
+}
+
+/// Appends a range of the result. `twice` is working memory.
+#[inline(always)]
+fn append_block(
+    operation: Operation,
+    sources: &[&[u8]],
+    Range { start, end }: Range<usize>,
+    out: &mut Vec<u8>,
+    twice: &mut Vec<u8>,
+) {
+    let mut parts = (sources.iter()).map(|it| &it[start.min(it.len())..end.min(it.len())]);
+    let first = parts.next().unwrap_or(&[]);
+    let begins_with_others = matches!(
+        operation,
+        Operation::AndOr | Operation::Diff | Operation::Diff1
+    );
+    out.extend_from_slice(match begins_with_others {
+        true => parts.next().unwrap_or(&[]),
+        false => first,
+    });
+    out.resize(end, 0);
+    let block = &mut out[start..];
+    if operation == Operation::One {
+        twice.clear();
+        twice.resize(block.len(), 0);
+    }
+    for part in parts {
+        match operation {
+            Operation::And => fold_padded(block, part, |a, b| a & b),
+            Operation::Xor => fold(block, part, |a, b| a ^ b),
+            Operation::One => {
+                for ((once, twice), new) in block.iter_mut().zip(&mut *twice).zip(part) {
+                    *twice |= *once & new;
+                    *once ^= new;
+                }
+            }
+            _ => fold(block, part, |a, b| a | b),
+        }
+    }
+    match operation {
+        Operation::And | Operation::Or | Operation::Xor => {}
+        Operation::AndOr => fold_padded(block, first, |a, b| a & b),
+        Operation::Diff => fold_padded(block, first, |a, b| !a & b),
+        Operation::Diff1 => fold(block, first, |a, b| a & !b),
+        Operation::Not => fold(block, first, |a, _| !a),
+        Operation::One => fold(block, twice, |a, b| a & !b),
+    }
+}
+
+/// Sets `a[i] = f(a[i], b[i])` for each byte in `b`.
+#[inline(always)]
 fn fold(a: &mut [u8], b: &[u8], f: impl Fn(u8, u8) -> u8) {
     for (a, b) in a.iter_mut().zip(b) {
         *a = f(*a, *b);
     }
 }
 
-/// Counts the set bits.
-pub(crate) fn count_ones(bytes: &[u8]) -> u64 {
-    let (words, rest) = bytes.as_chunks::<8>();
-    // Harley-Seal: adds up eight words at a time before counting, since baseline x86-64 has no population count.
-    let (groups, words) = words.as_chunks::<8>();
-    let (mut ones, mut twos, mut fours, mut eights) = (0u64, 0u64, 0u64, 0u64);
-    for group in groups {
-        let [a, b, c, d, e, f, g, h] = group.map(u64::from_le_bytes);
-        let two_a = add(&mut ones, a, b);
-        let two_b = add(&mut ones, c, d);
-        let four_a = add(&mut twos, two_a, two_b);
-        let two_a = add(&mut ones, e, f);
-        let two_b = add(&mut ones, g, h);
-        let four_b = add(&mut twos, two_a, two_b);
-        let eight = add(&mut fours, four_a, four_b);
-        eights += u64::from(eight.count_ones());
-    }
-    let plain = |n: u64| u64::from(n.count_ones());
-    8 * eights
-        + 4 * plain(fours)
-        + 2 * plain(twos)
-        + plain(ones)
-        + words
-            .iter()
-            .map(|word| plain(u64::from_le_bytes(*word)))
-            .sum::<u64>()
-        + rest
-            .iter()
-            .map(|byte| u64::from(byte.count_ones()))
-            .sum::<u64>()
+/// Like [`fold`], for an `f` that gives 0 where `b` has ended.
+#[inline(always)]
+fn fold_padded(a: &mut [u8], b: &[u8], f: impl Fn(u8, u8) -> u8) {
+    fold(a, b, f);
+    a[b.len()..].fill(0);
 }
 
-/// Adds two words to `sum` bit by bit; returns the carries.
-#[inline]
-fn add(sum: &mut u64, a: u64, b: u64) -> u64 {
-    let half = *sum ^ a;
-    let carry = *sum & a | half & b;
-    *sum = half ^ b;
-    carry
+/// Counts the set bits.
+fn count_ones(bytes: &[u8]) -> u64 {
+    // A load across two cache lines takes twice as long.
+    let (head, aligned) =
+        bytes.split_at(bytes.len().min(bytes.as_ptr().addr().wrapping_neg() % 64));
+    vectorised(
+        #[inline(always)]
+        || {
+            let mut ones = 0;
+            for part in [head, aligned] {
+                let (words, rest) = part.as_chunks();
+                for word in words {
+                    ones += u64::from(u64::from_ne_bytes(*word).count_ones());
+                }
+                for byte in rest {
+                    ones += u64::from(byte.count_ones());
+                }
+            }
+            ones
+        },
+    )
+}
+
+/// The length of a prefix in which all bytes are `plain`. Fewer than 256 further such bytes follow.
+fn plain_prefix(bytes: &[u8], plain: u8) -> usize {
+    const GROUP: usize = 256;
+    vectorised(
+        #[inline(always)]
+        || {
+            let mut len = 0;
+            for group in bytes.as_chunks::<GROUP>().0 {
+                if group.iter().fold(0, |differ, byte| differ | byte ^ plain) != 0 {
+                    break;
+                }
+                len += GROUP;
+            }
+            len
+        },
+    )
 }
 
 /// Counts the set bits from index `first` to `last`, inclusive. Both must exist.
@@ -207,13 +220,9 @@ pub fn find(bytes: &[u8], one: bool, first: u64, last: u64) -> Option<u64> {
         return Some(bit);
     }
     let middle = &bytes[from + 1..to];
-    let (words, _) = middle.as_chunks::<8>();
-    let plain = if one { 0 } else { u64::MAX };
-    let skipped = words
-        .iter()
-        .take_while(|word| u64::from_ne_bytes(**word) == plain)
-        .count()
-        * 8;
+    let mut skipped = plain_prefix(middle, flip);
+    let (words, _) = middle[skipped..].as_chunks::<8>();
+    skipped += 8 * words.iter().take_while(|word| **word == [flip; 8]).count();
     if let Some(at) = middle[skipped..].iter().position(|byte| byte ^ flip != 0) {
         let at = from + 1 + skipped + at;
         return hit(at, bytes[at] ^ flip);
@@ -377,6 +386,19 @@ mod tests {
             .collect()
     }
 
+    #[test]
+    fn a_single_bit_is_found_and_counted_anywhere_in_a_long_string() {
+        for (at, one) in (0..9000)
+            .step_by(61)
+            .flat_map(|at| [(at, false), (at, true)])
+        {
+            let mut bytes = [if one { 0 } else { 255 }; 1200];
+            set_bit(&mut bytes, at, one);
+            assert_eq!(find(&bytes, one, 0, 9599), Some(at));
+            assert_eq!(count_range(&bytes, 0, 9599), if one { 1 } else { 9599 });
+        }
+    }
+
     proptest! {
         #[test]
         fn counting_and_searching_match_a_bitwise_model(
@@ -400,7 +422,11 @@ mod tests {
             let xor = combine(Operation::Xor, &sources);
             let and = combine(Operation::And, &sources);
             let one = combine(Operation::One, &sources);
+            let others = [Operation::Or, Operation::AndOr, Operation::Diff, Operation::Diff1].map(|it| combine(it, &sources));
+            prop_assert!(combine(Operation::Not, &sources[..1]).iter().map(|byte| !byte).eq(sources[0].iter().copied()));
             for i in 0..xor.len() {
+                let (first, rest) = (at(0, i), (1..sources.len()).fold(0, |rest, source| rest | at(source, i)));
+                prop_assert_eq!(others.each_ref().map(|it| it[i]), [first | rest, first & rest, first & !rest, !first & rest]);
                 let all = (0..sources.len()).map(|source| at(source, i));
                 prop_assert_eq!(xor[i], all.clone().fold(0, |a, b| a ^ b));
                 prop_assert_eq!(and[i], all.clone().fold(255, |a, b| a & b));

@@ -149,7 +149,7 @@ pub(super) fn counted_range(len: u64, start: i64, end: i64, bits: bool) -> Optio
 }
 
 /// This many bytes are counted or searched in a unit of work.
-const SCANNED_BYTES: usize = 128;
+const SCANNED_BYTES: usize = 256;
 
 /// The first and the last bit that BITCOUNT or BITPOS looks at.
 #[derive(Clone, Copy)]
@@ -371,15 +371,9 @@ async fn combine_in_steps(operation: Operation, sources: &[&[u8]], pace: &mut Pa
     let mut result = Vec::with_capacity(len);
     let (mut sources, step_units) = (bitmap::Sources::from(sources), pace.left());
     while result.len() < len {
-        let start = result.len();
-        bitmap::drop_ended(&mut sources, start);
         let units = (step_units / (TO_FRESH_MEMORY + sources.len())).clamp(1, 256);
-        let end = start + units * BYTES_PER_UNIT;
-        let parts = sources
-            .iter()
-            .map(|s| &s[start.min(s.len())..end.min(s.len())]);
-        let parts: SmallVec<&[u8], 8> = parts.collect();
-        result.extend_from_slice(&bitmap::combine(operation, &parts));
+        let end = len.min(result.len() + units * BYTES_PER_UNIT);
+        bitmap::combine_up_to(operation, &mut sources, &mut result, end);
         pace.spend(units * (TO_FRESH_MEMORY + sources.len())).await;
     }
     result
