@@ -44,6 +44,15 @@ impl<'a> Entry<'a> {
         }
     }
 
+    /// The text of a string; nothing for an integer.
+    #[inline]
+    pub fn string(self) -> &'a [u8] {
+        match self {
+            Entry::Int(_) => &[],
+            Entry::Str(text) => text,
+        }
+    }
+
     /// Length of the text in bytes.
     pub fn text_len(self) -> usize {
         match self {

@@ -47,6 +47,14 @@ pub struct Ahead<'a> {
     hash: u64,
 }
 
+impl Ahead<'_> {
+    /// Whether the table has the field for which this lookup was prepared.
+    #[inline]
+    pub fn finds(self, field: &[u8]) -> bool {
+        (self.root.leaf(self.hash).find(self.hash as u8, field)).is_some()
+    }
+}
+
 /// How many lookups are prefetched together. More would exceed the processor's queue of pending loads.
 pub const TOGETHER: usize = 32;
 

@@ -151,16 +151,14 @@ impl IntSet {
             Some(greatest) if value > greatest => return Err(len),
             Some(_) => {}
         }
-        let (mut from, mut to) = (0, len);
-        while from < to {
-            let middle = from + (to - from) / 2;
-            match load(&self.bytes, width, middle).cmp(&value) {
-                core::cmp::Ordering::Less => from = middle + 1,
-                core::cmp::Ordering::Equal => return Ok(middle),
-                core::cmp::Ordering::Greater => to = middle,
-            }
+        let integers = &self.bytes[HEADER..];
+        match width {
+            2 => (integers.as_chunks().0)
+                .binary_search_by_key(&value, |n| i16::from_le_bytes(*n).into()),
+            4 => (integers.as_chunks().0)
+                .binary_search_by_key(&value, |n| i32::from_le_bytes(*n).into()),
+            _ => (integers.as_chunks().0).binary_search_by_key(&value, |n| i64::from_le_bytes(*n)),
         }
-        Err(from)
     }
 
     /// Whether the set contains an integer.
@@ -230,6 +228,7 @@ pub struct Iter<'a> {
 impl Iterator for Iter<'_> {
     type Item = i64;
 
+    #[inline]
     fn next(&mut self) -> Option<i64> {
         let index = self.index;
         (index < self.len).then(|| {

@@ -91,10 +91,13 @@ fn same(a: &Set, b: &Set) -> bool {
 
 /// Keeps the members of a batch that are in `set` (`inside`), or that are not.
 fn retain(batch: &mut SmallVec<Entry<'_>, BATCH>, set: &Set, inside: bool) {
-    if batch.len() > 1 && set.len() > MAX_UNPREFETCHED {
-        fetch(batch.iter().filter_map(|m| set.ahead(&m.text())));
+    if batch.len() == 1 || set.len() <= MAX_UNPREFETCHED || set.as_table().is_none() {
+        return batch.retain(|member| set.contains_entry(*member) == inside);
     }
-    batch.retain(|member| set.contains_entry(*member) == inside);
+    let lookups: SmallVec<_, BATCH> = batch.iter().filter_map(|m| set.ahead(&m.text())).collect();
+    fetch(lookups.iter().copied());
+    let mut lookups = lookups.iter();
+    batch.retain(|member| lookups.next().is_some_and(|it| it.finds(&member.text())) == inside);
 }
 
 /// Calls `emit` with the members of `first` that are in all the others (`inside`), or in none of them, until it returns
@@ -122,7 +125,7 @@ async fn select<'a>(
             if !emit(member) {
                 return;
             }
-            pace.spend_on(LOOKUP, &member.text()).await;
+            pace.spend_on(LOOKUP, member.string()).await;
         }
     }
 }
@@ -200,7 +203,7 @@ async fn unite(
         if all.len() == limit || !fits(&all, allowance) {
             break;
         }
-        pace.spend_on(LOOKUP, &member.text()).await;
+        pace.spend_on(LOOKUP, member.string()).await;
     }
     all
 }
