@@ -412,7 +412,12 @@ impl List {
         match &mut self.0 {
             Form::Chunk(chunk) => chunk.remove(from, to - from),
             Form::Tree(tree) => {
-                tree.remove(from, to);
+                // A node at an end stays a chunk: a capped list is trimmed after each push.
+                match from {
+                    0 => tree.pop(End::Front, to),
+                    _ if to == tree.len() => tree.pop(End::Back, to - from),
+                    _ => tree.remove(from, to),
+                }
                 self.nodes_changed(limits);
             }
         }
