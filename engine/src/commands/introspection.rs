@@ -25,10 +25,11 @@ fn named(index: &Index, name: &[u8]) -> Option<&'static Command> {
 
 /// `COMMAND`. <https://redis.io/commands/command/>
 pub(crate) fn all(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let out = &mut s.session.out;
-    out.array(s.state.index.callable().count());
-    let commands = s.state.index.callable();
-    commands.for_each(|command| write_info(out, command));
+    let index = &s.state.index;
+    (s.state.command_infos).reply(&mut s.session.out, |out| {
+        out.array(index.callable().count());
+        (index.callable()).for_each(|command| write_info(out, command));
+    });
     Ok(())
 }
 
@@ -62,7 +63,7 @@ fn write_names<B: Copy + Into<u64>>(out: &mut Output, all: &[(B, &str)], set: B,
     let count = names.clone().count();
     out.set(count);
     for (_, name) in names {
-        out.simple(&alloc::format!("{prefix}{name}"));
+        (["+", prefix, name, "\r\n"].iter()).for_each(|part| out.raw(part.as_bytes()));
     }
 }
 
@@ -256,15 +257,18 @@ fn key_flags(out: &mut Output, flags: u16) {
 
 /// `COMMAND DOCS [name …]`. <https://redis.io/commands/command-docs/>
 pub(crate) fn docs(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let wanted: Vec<&Command> = match &args[2..] {
-        [] => s.state.index.callable().collect(),
-        some => (some.iter())
-            .filter_map(|name| named(&s.state.index, name))
-            .collect(),
+    let (index, out) = (&s.state.index, &mut s.session.out);
+    let write = |out: &mut Output, wanted: Vec<&Command>| {
+        out.map(wanted.len());
+        wanted.iter().for_each(|command| write_doc(out, command));
     };
-    let out = &mut s.session.out;
-    out.map(wanted.len());
-    wanted.iter().for_each(|command| write_doc(out, command));
+    match &args[2..] {
+        [] => (s.state.command_docs).reply(out, |out| write(out, index.callable().collect())),
+        some => write(
+            out,
+            some.iter().filter_map(|name| named(index, name)).collect(),
+        ),
+    }
     Ok(())
 }
 

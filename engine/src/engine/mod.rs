@@ -132,6 +132,8 @@ impl Engine {
             stats: Stats::new(index.all().len()),
             acl: users::new(&config, &index),
             index,
+            command_infos: Default::default(),
+            command_docs: Default::default(),
             conditions: Conditions::empty(),
             pool: Pool::default(),
             waste: Default::default(),

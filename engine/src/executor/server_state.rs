@@ -32,6 +32,7 @@ use crate::features::scripting::state::Scripts;
 use crate::features::slot_moves::state::Moves;
 use crate::persistence::Persistence;
 use crate::replication::Replication;
+use crate::resp::ConstantReply;
 use crate::sentinel::Sentinel;
 
 pub(crate) use super::state::sessions::Sessions;
@@ -50,6 +51,10 @@ pub(crate) struct ServerState {
     pub running: Running,
     /// Finds commands by name.
     pub index: Index,
+    /// The reply to `COMMAND`, which cluster clients ask for when they connect.
+    pub command_infos: ConstantReply,
+    /// The reply to `COMMAND DOCS`, which prompts ask for.
+    pub command_docs: ConstantReply,
     /// Users and their permissions.
     pub acl: Acl,
     /// Logs for operators: SLOWLOG, COMMANDLOG, LATENCY, ACL LOG.

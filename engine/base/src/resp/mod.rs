@@ -1,6 +1,7 @@
 //! Decoding requests and encoding replies (RESP2 and RESP3); no knowledge of commands.
 
 pub mod command_error;
+mod constant;
 mod decode;
 mod error;
 mod line;
@@ -13,6 +14,7 @@ mod request;
 mod user_data;
 mod words;
 
+pub use constant::ConstantReply;
 pub use decode::FILE_NOTES;
 pub use decode::{Arg, Decoded, INLINE_MAX, Limits, Partial, ProtocolError, decode};
 pub use error::{c_string, error_text, shown};
