@@ -220,8 +220,7 @@ impl Cluster {
     pub fn slot_ranges(&self, client: ClientSide) -> Vec<SlotRange> {
         let describe = |key| self.describe(key, client);
         self.nodes
-            .slots
-            .runs()
+            .ranges()
             .into_iter()
             .map(|(first, last, owner)| {
                 let replicas = self.nodes.replicas_by_name(owner).into_iter().map(describe);

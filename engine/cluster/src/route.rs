@@ -98,6 +98,11 @@ impl Cluster {
         self.nodes.slots.migrating.contains_key(&slot)
     }
 
+    /// The first of these slots that [is migrating](Self::is_migrating).
+    pub fn first_migrating(&self, slots: core::ops::Range<u16>) -> Option<u16> {
+        Some(*self.nodes.slots.migrating.range(slots).next()?.0)
+    }
+
     /// The slots of this node that are not moving.
     pub fn settled_slots(&self) -> SlotSet {
         let (mut slots, table) = (self.nodes.me().slots.clone(), &self.nodes.slots);

@@ -66,21 +66,6 @@ impl SlotTable {
     pub fn is_unclaimed(&self, slot: u16) -> bool {
         self.owner(slot).is_none() || self.unclaimed.contains(slot)
     }
-
-    /// The ranges of consecutive slots with the same owner.
-    pub fn runs(&self) -> Vec<(u16, u16, NodeKey)> {
-        let mut runs: Vec<(u16, u16, NodeKey)> = Vec::new();
-        for slot in 0..SLOTS {
-            let Some(owner) = self.owner(slot) else {
-                continue;
-            };
-            match runs.last_mut() {
-                Some((_, last, of)) if *of == owner && *last + 1 == slot => *last = slot,
-                _ => runs.push((slot, slot, owner)),
-            }
-        }
-        runs
-    }
 }
 
 impl Default for SlotTable {

@@ -47,7 +47,7 @@ fn a_new_cluster_serves_once_all_slots_are_known() {
                 .order(host, |c, now| c.meet(now, b"10.0.0.0", 6379, None))
                 .unwrap();
         }
-        let all = |w: &World, host| w.c(host).nodes().slots.runs().len() == 3;
+        let all = |w: &World, host| w.c(host).nodes().ranges().len() == 3;
         let joined = world.until(TIMEOUT, "all know all slots", |w| {
             (0..3).all(|host| all(w, host))
         });

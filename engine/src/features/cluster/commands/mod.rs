@@ -29,6 +29,7 @@ use crate::features::peers::state::caller::Caller;
 use crate::features::slot_moves::{self, Context, rebalance, slot_orders};
 use crate::resp::Output;
 use crate::value::number::parse_i64;
+use crate::value::slot_set::SlotSet;
 use reprise_base::info::Fields;
 
 const DISABLED: CommandError =
@@ -106,14 +107,14 @@ pub(crate) fn slot(word: &[u8]) -> Result<u16, CommandError> {
     slot.filter(|&n| n < SLOTS).ok_or(INVALID_SLOT)
 }
 
-/// The slots of this node or of the primary that it replicates, sorted.
-pub(crate) fn slots_of_shard(s: &mut Server<'_>) -> Result<Vec<u16>, CommandError> {
+/// The slots of this node or of the primary that it replicates.
+pub(crate) fn slots_of_shard(s: &mut Server<'_>) -> Result<SlotSet, CommandError> {
     let (cluster, _) = cluster_and_session(s)?;
     let nodes = cluster.nodes();
     let primary = nodes
         .primary_of(nodes.my_key())
         .and_then(|key| nodes.get(key));
-    Ok(primary.map_or_else(Vec::new, |node| node.slots.iter().collect()))
+    Ok(primary.map_or_else(SlotSet::new, |node| node.slots.clone()))
 }
 
 /// The number of keys in all databases.

@@ -50,11 +50,15 @@ pub(crate) fn clusterscan(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         ));
     }
     // The scan goes on as far as this node has all keys.
-    let is_mine = |slot: u16| mine.binary_search(&slot).is_ok();
+    let is_mine = |slot: u16| mine.contains(slot);
     let is_leaving = |slot: u16| is_mine(slot) && cluster.is_migrating(slot);
-    let goes_on =
-        |slot: u16| only.is_none() && is_mine(slot) && !is_leaving(slot) && is_mine(slot + 1);
-    let last = (first..SLOTS).find(|slot| !goes_on(*slot)).unwrap_or(first);
+    let last = match only.is_none() && is_mine(first) {
+        true => {
+            let run = mine.alike(first..SLOTS);
+            cluster.first_migrating(run.clone()).unwrap_or(run.end - 1)
+        }
+        false => first,
+    };
     let (last_is_leaving, read_at) = (is_leaving(last), start.read_at.filter(|_| !is_mine(first)));
     let (next, found) = scan(s, args, start.position, last, &options);
     let next = match next {

@@ -34,6 +34,7 @@ const METRICS: [Metric; 5] = [
 /// `CLUSTER SLOT-STATS SLOTSRANGE start end | ORDERBY metric [LIMIT limit] [ASC | DESC]`.
 pub(crate) fn slot_stats(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let mine = crate::features::cluster::commands::slots_of_shard(s)?;
+    let mine = Vec::from_iter(mine.iter());
     let enabled = s.state.config.cluster_slot_stats_enabled;
     let is = |name: &[u8]| args[2].eq_ignore_ascii_case(name);
     let slots = match args {
