@@ -119,6 +119,10 @@ impl Series {
         if is_later && self.retention > 0 {
             self.samples.forget_before(self.retained().oldest);
         }
+        if !self.rules().is_empty() {
+            let (rules, source) = self.rules_mut();
+            (rules.iter_mut()).for_each(|rule| rule.on_put(source, sample));
+        }
     }
 
     /// Removes the samples with these times.
@@ -126,6 +130,7 @@ impl Series {
         /// Units of work to remove a chunk.
         const REMOVED_CHUNK: usize = 2 * LOOKUP;
         let (mut next, capacity) = (Some(from), self.capacity());
+        (self.rules_mut().0.iter_mut()).for_each(|rule| rule.counted = None);
         while let Some(from) = next {
             next = self.samples.remove_some(from, to, capacity);
             pace.spend(REMOVED_CHUNK).await;

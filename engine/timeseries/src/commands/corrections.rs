@@ -122,6 +122,9 @@ fn is_long(d: &Data<'_>, additions: &[Addition<'_>]) -> bool {
             _ => added.entry(key).or_insert(first),
         };
         for rule in series.rules().iter().filter(|_| Some(sample.time) <= *last) {
+            if *count == 0 && Some(sample.time) == *last && rule.has_counted(series.retained()) {
+                continue;
+            }
             let bucket = rule.buckets.of(sample.time);
             let enough = most.saturating_sub(units);
             units += *count + series.samples.estimate(bucket.start..bucket.end, enough);

@@ -212,6 +212,7 @@ fn read_rule(input: &mut FieldReader<'_, '_>, version: u16) -> ReadResult<Rule> 
         }
     }
     Ok(Rule {
+        counted: None,
         destination,
         buckets,
         open,
