@@ -148,7 +148,19 @@ impl Accumulator {
         }
     }
 
-    #[inline]
+    /// Adds those samples that count; returns whether there are any.
+    pub(crate) fn add_all(&mut self, samples: &[Sample]) -> bool {
+        // On a copy, the compiler keeps the state in registers.
+        let (mut own, mut any) = (*self, false);
+        for sample in samples.iter().filter(|it| self.aggregator.takes(it.value)) {
+            own.add(*sample);
+            any = true;
+        }
+        *self = own;
+        any
+    }
+
+    #[inline(always)]
     pub(crate) fn add(&mut self, sample: Sample) {
         let new = sample.value;
         match &mut self.state {

@@ -140,20 +140,24 @@ impl Reader {
                 None if latest.is_some() => _ = found.splice(.., latest.take()),
                 None => break,
             }
-            for sample in found.iter().filter(|sample| range.accepts(sample)) {
-                match &mut aggregating {
-                    _ if rows.left == 0 => break,
-                    None => rows.show(sample.time, &[sample.value]).await,
-                    Some(aggregating) => {
-                        if !aggregating
-                            .bucket
-                            .is_some_and(|it| it.contains(sample.time))
-                        {
-                            aggregating.begin_bucket(*sample, &mut rows).await?;
-                        }
-                        aggregating.add(*sample);
+            if range.values.is_some() || range.times.is_some() {
+                found.retain(|sample| range.accepts(sample));
+            }
+            let mut rest = &found[..];
+            while let Some(first) = rest.first().filter(|_| rows.left > 0) {
+                let taken = match &mut aggregating {
+                    None => {
+                        rows.show(first.time, &[first.value]).await;
+                        1
                     }
-                }
+                    Some(aggregating) => {
+                        if !(aggregating.bucket).is_some_and(|it| it.contains(first.time)) {
+                            aggregating.begin_bucket(*first, &mut rows).await?;
+                        }
+                        aggregating.add(rest)
+                    }
+                };
+                rest = &rest[taken..];
             }
         }
         if let Some(aggregating) = aggregating.as_mut().filter(|_| rows.left > 0) {
@@ -215,17 +219,16 @@ impl<'a> Aggregating<'a> {
         }
     }
 
-    #[inline]
-    fn add(&mut self, sample: Sample) {
+    /// Adds the first sample, and those after it that are in the same bucket. Returns their number.
+    fn add(&mut self, samples: &[Sample]) -> usize {
+        let is_inside = |it: &&Sample| self.bucket.is_some_and(|bucket| bucket.contains(it.time));
+        let samples = &samples[..1 + samples[1..].iter().take_while(is_inside).count()];
         for (accumulator, has_samples) in &mut self.accumulators {
-            if accumulator.aggregator.takes(sample.value) {
-                accumulator.add(sample);
-                *has_samples = true;
-            }
+            *has_samples |= accumulator.add_all(samples);
         }
-        if !sample.value.is_nan() {
-            self.last_number = Some(sample);
-        }
+        let last_number = samples.iter().rfind(|it| !it.value.is_nan());
+        self.last_number = last_number.copied().or(self.last_number);
+        samples.len()
     }
 
     /// Shows what comes before the bucket of this sample.

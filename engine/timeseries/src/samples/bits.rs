@@ -72,15 +72,16 @@ pub(crate) struct BitReader<'a> {
 }
 
 impl BitReader<'_> {
-    #[inline]
-    fn peek(&self) -> u64 {
+    /// The next 64 bits.
+    #[inline(always)]
+    pub(crate) fn peek(&self) -> u64 {
         let word = |at: usize| u128::from(self.words.get(at).copied().unwrap_or(0));
         let at = (self.at / 64) as usize;
         ((word(at) | word(at + 1) << 64) >> (self.at % 64)) as u64
     }
 
     /// Reads up to 64 bits.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn take(&mut self, bits: u32) -> u64 {
         let value = self.peek() & low_bits(bits);
         self.at += bits;
@@ -88,7 +89,7 @@ impl BitReader<'_> {
     }
 
     /// Counts up to `most` ones, and reads the zero that ends fewer.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn ones(&mut self, most: u32) -> u32 {
         let ones = self.peek().trailing_ones().min(most);
         self.at += ones + u32::from(ones < most);

@@ -1,8 +1,11 @@
 //! Chunks: runs of [coded](super::coding) samples, which can only be read from their beginning.
 
 use alloc::rc::Rc;
+use alloc::vec::Vec;
+use core::ops::RangeInclusive;
 
 use reprise_value::size_class::size_class;
+use reprise_value::vectorise::vectorised;
 
 use super::Sample;
 use super::bits::{BitReader, BitWriter};
@@ -144,6 +147,28 @@ impl<'a> Chunk<'a> {
         size_of_val(self.words) + self.tail.map_or(0, |tail| size_of_val(&tail))
     }
 
+    /// Replaces `found` by the samples with these times.
+    pub(crate) fn read(self, times: RangeInclusive<u64>, found: &mut Vec<Sample>) {
+        found.resize(self.len(), Sample::default());
+        let ((from, to), room) = (times.into_inner(), &mut found[..]);
+        let len = vectorised(
+            #[inline(always)]
+            move || {
+                let mut len = 0;
+                for sample in self.samples() {
+                    if sample.time > to {
+                        break;
+                    }
+                    room[len] = sample;
+                    len += usize::from(sample.time >= from);
+                }
+                len
+            },
+        );
+        found.truncate(len);
+    }
+
+    #[inline]
     pub(crate) fn samples(self) -> ChunkSamples<'a> {
         ChunkSamples {
             coder: Coder::new(self.first),
@@ -168,7 +193,7 @@ pub(crate) struct ChunkSamples<'a> {
 impl Iterator for ChunkSamples<'_> {
     type Item = Sample;
 
-    #[inline]
+    #[inline(always)]
     fn next(&mut self) -> Option<Sample> {
         let Some(left) = self.coded.checked_sub(1) else {
             return self.tail.take();

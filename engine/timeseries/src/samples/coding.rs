@@ -132,7 +132,7 @@ impl Coder {
     }
 
     /// Reads what [`Coder::write`] has written.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn read(&mut self, input: &mut BitReader<'_>) -> Sample {
         let change = self.steps.read(input).expect("only values escape");
         self.step = self.step.wrapping_add(unzigzag(change) as u64);
@@ -162,12 +162,14 @@ impl Coder {
         self.bits = unscaled(integer, decimals).to_bits();
     }
 
+    #[inline(always)]
     fn read_decimal(&mut self, input: &mut BitReader<'_>) {
         let (decimals, len) = (input.take(4) as u8, input.take(LENGTH_BITS) as u32);
         self.form = Form::Decimal { decimals };
         self.set_decimal(decimals, unzigzag(input.take(len)));
     }
 
+    #[inline(always)]
     fn read_window(&mut self, input: &mut BitReader<'_>) {
         let (leading, len) = (input.take(6) as u8, input.take(6) as u8 + 1);
         let trailing = 64 - leading - len;
@@ -225,14 +227,25 @@ impl Rice {
     }
 
     /// A number, or the escape that stands in the place of a length.
-    #[inline]
+    #[inline(always)]
     fn read(&mut self, input: &mut BitReader<'_>) -> Result<u64, u32> {
-        let number = match input.ones(ESCAPE) {
-            ESCAPE => match input.take(LENGTH_BITS) as u32 {
+        let (bits, low_len) = (input.peek(), self.low_len());
+        let high = bits.trailing_ones().min(ESCAPE);
+        let number = if high == ESCAPE {
+            input.at += ESCAPE;
+            match input.take(LENGTH_BITS) as u32 {
                 len @ ..=64 => input.take(len),
                 escape => return Err(escape),
-            },
-            high => u64::from(high) << self.low_len() | input.take(self.low_len()),
+            }
+        } else {
+            input.at += high + 1;
+            // The low bits are nearly always among those that were read.
+            let low = match low_len <= 64 - ESCAPE {
+                true => bits >> (high + 1),
+                false => input.peek(),
+            };
+            input.at += low_len;
+            u64::from(high) << low_len | low & !(u64::MAX << low_len)
         };
         self.adapt(number);
         Ok(number)

@@ -148,9 +148,7 @@ impl Samples {
             true => self.chunk_until(to),
         };
         let chunk = chunk.filter(|chunk| from <= to && chunk.first <= to && chunk.last >= from)?;
-        let samples = chunk.samples().skip_while(|sample| sample.time < from);
-        found.clear();
-        found.extend(samples.take_while(|sample| sample.time <= to));
+        chunk.read(from..=to, found);
         let rest = if reverse {
             found.reverse();
             chunk.first.checked_sub(1).map(|to| from..=to)
