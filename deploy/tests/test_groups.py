@@ -142,7 +142,10 @@ class ChartGroupWithWitness(Case):
             expected = {"has_leader": "1", "is_leader": str(int(pod == old)), "spare_members": "1", "absent_members": "0"}
             eventually("it has heard that all have caught up", lambda: expected.items() <= gauges(pod.main).items())
         self.assertNotIn("master_link_up", gauges(witness.main))
-        self.assertNotIn("db0", witness.client().info())
+        # Its clients see the group's keys, but it has none.
+        self.assertIn("db0", witness.client().info())
+        keys = [re.findall(r'_db_keys{db="db0"} [1-9]', pod.main.metrics()) for pod in (old, witness)]
+        self.assertEqual([len(lines) for lines in keys], [1, 0])
 
         old.remove()
         assert_kept([member for member in members if member != old], "key")
