@@ -22,7 +22,13 @@ pub(crate) fn after_reply(state: &mut ServerState, session: &mut Session, now: N
     finish_reply(state, session, start);
     if !state.keyspace.events.is_empty() {
         state.forwarding.remotes.end_reply(session);
-        pubsub::publish_events(&mut Delivery!(state), Some(session), now);
+        // A command that is only suspended has no reply yet, so its client's messages are held back.
+        let is_suspended = matches!(
+            session.blocked.as_deref(),
+            Some(Blocked::Script | Blocked::Steps)
+        );
+        let current = (!is_suspended).then_some(&mut *session);
+        pubsub::publish_events(&mut Delivery!(state), current, now);
     }
     if state.keyspace.watches.tracking.any_due() {
         state.forwarding.remotes.end_reply(session);

@@ -135,14 +135,17 @@ fn a_subscriber_that_also_sends_commands_outlasts_the_leader() {
 
 #[test]
 fn a_long_script_whose_caller_hears_of_it_outlasts_the_leader() {
-    let script = "for\ti=1,3e6\tdo\tend\tredis.call('publish','news',1)\treturn\t7";
-    let mut group = Group::new();
-    let [client, _] = group.clients();
-    group.run(client, "HELLO 3|SUBSCRIBE news");
-    group.deafen(Group::tunnel);
-    assert_eq!(group.run(client, &format!("EVAL {script} 0")), "");
-    group.kill_leader();
-    assert_eq!(group.heard(client), ">3 $7 message $4 news $1 1 :7");
+    let [work, publish] = ["for\ti=1,3e6\tdo\tend", "redis.call('publish','news',1)"];
+    for [first, then] in [[work, publish], [publish, work]] {
+        let mut group = Group::new();
+        let [client, _] = group.clients();
+        group.run(client, "HELLO 3|SUBSCRIBE news");
+        group.deafen(Group::tunnel);
+        let request = format!("EVAL {first}\t{then}\treturn\t7 0");
+        assert_eq!(group.run(client, &request), "");
+        group.kill_leader();
+        assert_eq!(group.heard(client), ">3 $7 message $4 news $1 1 :7");
+    }
 }
 
 #[test]
