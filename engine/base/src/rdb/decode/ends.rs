@@ -33,6 +33,7 @@ impl Decoder {
             () if starts(Origin::Redis.magic()) => Origin::Redis,
             () if starts(Origin::Valkey.magic()) => Origin::Valkey,
             () if starts(compression::MAGIC) && self.container.is_none() => {
+                reader.take(compression::MAGIC.len() as u64)?;
                 return self.open_container();
             }
             () => return Err(ReadError::Invalid(RdbErrorKind::Signature)),
