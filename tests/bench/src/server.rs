@@ -2,8 +2,6 @@
 
 use crate::Result;
 use crate::machine::Setup;
-use nix::time::ClockId;
-use nix::unistd::Pid;
 use redis::Connection;
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Write};
@@ -338,9 +336,16 @@ pub(crate) fn longest_turn(setup: &Setup, conn: &mut Connection) -> Result<f64> 
 }
 
 /// The seconds of CPU time of all threads that a process has had. Unlike the ticks of `/proc`, it counts nanoseconds.
+#[cfg(target_os = "linux")]
 fn cpu_clock(process: u32) -> Result<f64> {
-    let clock = ClockId::pid_cpu_clock_id(Pid::from_raw(process.cast_signed()))?;
+    let process = nix::unistd::Pid::from_raw(process.cast_signed());
+    let clock = nix::time::ClockId::pid_cpu_clock_id(process)?;
     Ok(Duration::from(clock.now()?).as_secs_f64())
+}
+
+#[cfg(not(target_os = "linux"))]
+fn cpu_clock(_: u32) -> Result<f64> {
+    Err("measurements need Linux".into())
 }
 
 /// The seconds of CPU time in a `stat` file.
