@@ -595,6 +595,11 @@ mod tests {
     }
 
     #[test]
+    fn a_file_that_almost_begins_like_a_compressed_one_has_one_error() {
+        rdb(b"VCEDIS0011");
+    }
+
+    #[test]
     fn seeds_pass_and_are_valid() {
         for (target, data) in &*SEEDS {
             run(target, data);
