@@ -190,7 +190,7 @@ impl Member {
             self.peers.note_answer(address, Some(member));
         }
         if !is_own {
-            self.peers.hear(now.mono_us, status);
+            self.peers.hear(now.mono_us, status, from.is_some());
         }
         // Follow at once, so that our answer grants the lease.
         if member == self.voter.term().leader && self.leadership.is_none() {

@@ -16,6 +16,8 @@ pub(crate) struct Peer {
     pub heard_us: u64,
     /// The status came within the timeout.
     pub is_present: bool,
+    /// The status's process has answered a call of ours.
+    has_answered: bool,
 }
 
 #[derive(Debug, Default)]
@@ -26,11 +28,20 @@ pub(crate) struct Peers {
 }
 
 impl Peers {
-    /// Keeps a status, unless a later one of its process is here.
-    pub(crate) fn hear(&mut self, now_us: u64, status: Status) {
-        let known = self.by_name.get(&status.member()).map(|peer| &peer.status);
-        if known.is_some_and(|k| k.process == status.process && k.serial >= status.serial) {
-            return;
+    /// Keeps a status, unless a later one of its process is here, or it came in a call while another process of that member
+    /// answers ours: the calls of a dead process can still be on their way.
+    pub(crate) fn hear(&mut self, now_us: u64, status: Status, mut has_answered: bool) {
+        let is_reached = self.address_of(status.member(), None).is_some();
+        if let Some(known) = self.by_name.get_mut(&status.member()) {
+            if known.status.process == status.process {
+                known.has_answered |= has_answered;
+                has_answered = known.has_answered;
+                if known.status.serial >= status.serial {
+                    return;
+                }
+            } else if !has_answered && known.has_answered && known.is_present && is_reached {
+                return;
+            }
         }
         // A process may have taken another name.
         (self.by_name).retain(|_, peer| peer.status.process != status.process);
@@ -43,6 +54,7 @@ impl Peers {
             status,
             heard_us: now_us,
             is_present: true,
+            has_answered,
         };
         self.by_name.insert(peer.status.member(), peer);
     }

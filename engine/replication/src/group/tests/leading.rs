@@ -1,6 +1,7 @@
 //! When a leader serves, steps down, hands over and changes the members.
 
 use super::*;
+use crate::group::Group;
 
 fn is_handing_over(bench: &Bench) -> bool {
     bench.replication.group.is_handing_over()
@@ -269,4 +270,20 @@ fn a_witness_gets_a_mark_before_its_commit_only_if_that_needs_it() {
         bench.turn();
         assert!(bench.own().for_witness.is_some());
     }
+}
+
+#[test]
+fn late_calls_of_a_dead_process_do_not_replace_the_status_of_its_successor() {
+    let mut bench = Bench::idle();
+    let mut other = bench.other(B).clone();
+    other.process = Id(99);
+    let (text, group) = (other.to_string(), &mut bench.replication.group);
+    let process = |group: &Group| group.member.as_ref().unwrap().peers.get(B).unwrap().process;
+    group.hear(bench.now, None, text.as_bytes()).unwrap();
+    assert_eq!(process(group), B);
+
+    // When the one that we know has ended, a call is news.
+    group.on_unreachable(other.address.as_ref().unwrap());
+    group.hear(bench.now, None, text.as_bytes()).unwrap();
+    assert_eq!(process(group), other.process);
 }
