@@ -11,12 +11,14 @@
 //! strings in chunks would avoid that, but slow down all other commands on strings.
 //!
 //! An argument of a request can become a string without copying: a [`part`](LongText::part) refers to the request's
-//! buffer, except for a few bytes at its start and end.
+//! buffer, except for a few bytes at its start and end. The journal can have the same buffer, once that is
+//! [frozen](LongText::freeze).
 #![allow(unsafe_code)]
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cell::{Cell, UnsafeCell};
 use core::fmt;
@@ -49,9 +51,41 @@ pub struct LongText {
 /// them only if there is no other handle but, if it found `before`, one `Held`. The `Held` reads them only after taking
 /// `before`; an edit at that time finds none, counts the `Held` as an ordinary handle, and makes a copy.
 struct Inner {
-    bytes: UnsafeCell<Vec<u8>>,
+    bytes: UnsafeCell<Buffer>,
     /// Set while a [`Held`] exists.
     before: Cell<Option<Box<OldBlocks>>>,
+}
+
+enum Buffer {
+    Own(Vec<u8>),
+    /// Other threads may be reading it. It never changes again: when they are done must not matter to the engine.
+    Frozen(Arc<Vec<u8>>),
+}
+
+/// A [frozen](LongText::freeze) buffer, which can go to other threads.
+pub struct Frozen(Arc<Vec<u8>>);
+
+impl AsRef<[u8]> for Frozen {
+    fn as_ref(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+impl Inner {
+    /// The whole buffer. Callers keep only slices of it, since [`LongText::freeze`] moves the vector.
+    #[inline]
+    fn buffer(&self) -> &Vec<u8> {
+        // SAFETY: the bytes change only in `edit`, which needs exclusive access to the only handle that can read them meanwhile.
+        match unsafe { &*self.bytes.get() } {
+            Buffer::Own(bytes) => bytes,
+            Buffer::Frozen(bytes) => bytes,
+        }
+    }
+
+    fn is_frozen(&self) -> bool {
+        // SAFETY: as for `buffer`.
+        matches!(unsafe { &*self.bytes.get() }, Buffer::Frozen(_))
+    }
 }
 
 /// Old content that changed before the [`Held`] has read it.
@@ -88,9 +122,22 @@ impl LongText {
         Rc::strong_count(&self.inner) == 1
     }
 
-    /// Whether a copy or a reply shares the bytes, so that [`LongText::edit`] would copy them.
+    /// Whether a copy, a reply or the journal shares the bytes, so that [`LongText::edit`] would copy them.
     pub fn is_shared(&self) -> bool {
-        Rc::strong_count(&self.inner) > 1 + usize::from(self.is_held())
+        Rc::strong_count(&self.inner) > 1 + usize::from(self.is_held()) || self.inner.is_frozen()
+    }
+
+    /// The whole buffer that this string is a part of, without a copy. The next edit of any string in it makes one.
+    pub fn freeze(&self) -> Frozen {
+        // SAFETY: no edit runs, since that would have exclusive access to the only string in this buffer. Readers keep only slices
+        // of the heap, which stays where it is.
+        let buffer = unsafe { &mut *self.inner.bytes.get() };
+        let bytes = match buffer {
+            Buffer::Own(bytes) => Arc::new(mem::take(bytes)),
+            Buffer::Frozen(bytes) => Arc::clone(bytes),
+        };
+        *buffer = Buffer::Frozen(Arc::clone(&bytes));
+        Frozen(bytes)
     }
 
     /// Changes the string. `change` may modify only the existing bytes in `changed` (which may extend beyond the end)
@@ -104,14 +151,17 @@ impl LongText {
         let sees_all = before
             .as_ref()
             .is_none_or(|before| self.contains_held(before));
-        if !sees_all || Rc::strong_count(&self.inner) > 1 + usize::from(before.is_some()) {
+        let has_others = Rc::strong_count(&self.inner) > 1 + usize::from(before.is_some());
+        if !sees_all || has_others || self.inner.is_frozen() {
             self.inner.before.set(before.take());
             *self = LongText::from(self.to_vec());
         }
         let start = self.before as usize;
         // SAFETY: no other handle exists but possibly a `Held`, which does not read the bytes while `before` is taken
         // out. Borrows from `self` have ended.
-        let all = unsafe { &mut *self.inner.bytes.get() };
+        let Buffer::Own(all) = (unsafe { &mut *self.inner.bytes.get() }) else {
+            unreachable!("a frozen one was copied");
+        };
         if let Some(before) = &mut before {
             let place = |at: usize| at.saturating_add(start);
             before.keep(all, place(changed.start)..place(changed.end));
@@ -151,17 +201,15 @@ impl LongText {
     }
 
     /// Converts the string to a vector; copies the bytes if they are shared.
-    pub fn into_vec(self) -> Vec<u8> {
-        let (before, behind) = (self.before as usize, self.behind as usize);
-        match Rc::try_unwrap(self.inner) {
-            Ok(inner) => {
-                let mut bytes = inner.bytes.into_inner();
-                bytes.truncate(bytes.len() - behind);
-                bytes.drain(..before);
-                bytes
-            }
-            Err(inner) => LongText { inner, ..self }.to_vec(),
-        }
+    pub fn into_vec(mut self) -> Vec<u8> {
+        let Some(Buffer::Own(own)) = Rc::get_mut(&mut self.inner).map(|it| it.bytes.get_mut())
+        else {
+            return self.to_vec();
+        };
+        let mut bytes = mem::take(own);
+        bytes.truncate(bytes.len() - self.behind as usize);
+        bytes.drain(..self.before as usize);
+        bytes
     }
 
     /// Whether the content is held already.
@@ -202,8 +250,7 @@ impl LongText {
 
     /// Capacity of the buffer.
     pub fn capacity(&self) -> usize {
-        // SAFETY: as for `deref`.
-        unsafe { &*self.inner.bytes.get() }.capacity()
+        self.inner.buffer().capacity()
     }
 
     /// See [`Mover`].
@@ -211,10 +258,16 @@ impl LongText {
         let Some(inner) = Rc::get_mut(&mut self.inner) else {
             return;
         };
-        mover.move_vec(inner.bytes.get_mut());
+        let own = match inner.bytes.get_mut() {
+            Buffer::Own(bytes) => Some(bytes),
+            Buffer::Frozen(bytes) => Arc::get_mut(bytes),
+        };
+        if let Some(bytes) = own {
+            mover.move_vec(bytes);
+        }
         if mover.wants(inner) {
             self.inner = Rc::new(Inner {
-                bytes: mem::take(&mut inner.bytes),
+                bytes: mem::replace(inner.bytes.get_mut(), Buffer::Own(Vec::new())).into(),
                 before: mem::take(&mut inner.before),
             });
         }
@@ -233,7 +286,7 @@ impl LongText {
 impl From<Vec<u8>> for LongText {
     fn from(bytes: Vec<u8>) -> LongText {
         let inner = Rc::new(Inner {
-            bytes: UnsafeCell::new(bytes),
+            bytes: UnsafeCell::new(Buffer::Own(bytes)),
             before: Cell::new(None),
         });
         LongText {
@@ -249,9 +302,7 @@ impl Deref for LongText {
 
     #[inline]
     fn deref(&self) -> &[u8] {
-        // SAFETY: the bytes change only in `edit`, which needs exclusive access to this handle; `edit` on another
-        // handle makes a copy.
-        let all = unsafe { &*self.inner.bytes.get() };
+        let all = self.inner.buffer().as_slice();
         &all[self.before as usize..all.len() - self.behind as usize]
     }
 }
@@ -361,11 +412,7 @@ impl Held {
             let mut before = before.expect("what is held is not being changed");
             match before.blocks.remove(&self.next) {
                 Some(block) => read(&block),
-                None => {
-                    // SAFETY: the bytes cannot change during this call: see `Inner`.
-                    let all = unsafe { &*self.text.inner.bytes.get() };
-                    read(&all[before.place(self.next)]);
-                }
+                None => read(&self.text.inner.buffer()[before.place(self.next)]),
             }
             before.next = self.next + 1;
             self.text.inner.before.set(Some(before));
@@ -402,6 +449,19 @@ mod tests {
             held.read(|block| bytes.extend_from_slice(block));
         }
         bytes
+    }
+
+    #[test]
+    fn a_frozen_buffer_is_shared_and_never_changes() {
+        let request = LongText::from(vec![1; 4 * BLOCK]);
+        let mut text = request.part(&request[10..]).unwrap();
+        let (held, frozen) = (text.hold(), request.freeze());
+        drop(request);
+        assert!(text.is_shared() && text.as_ptr() == frozen.as_ref()[10..].as_ptr());
+        text.edit(0..1, |bytes| bytes[0] = 2);
+        assert!(!text.is_shared() && text[..2] == [2, 1]);
+        assert_eq!(frozen.as_ref(), vec![1; 4 * BLOCK]);
+        assert_eq!(all(held), vec![1; 4 * BLOCK - 10]);
     }
 
     #[test]

@@ -8,9 +8,12 @@ mod pending;
 
 use alloc::boxed::Box;
 
+use bytes::Bytes;
+
 use crate::changes::{AuthorTags, Cause, ChangeLog};
 use crate::journal::{Audience, Journal};
 use crate::resp::RawReply;
+use crate::value::long_text::LongText;
 use pending::Pending;
 
 const MULTI: &[u8] = b"*1\r\n$5\r\nMULTI\r\n";
@@ -29,6 +32,8 @@ pub struct Effects {
     pub log: Option<Box<ChangeLog>>,
     /// There are some while replicas are told who makes the changes, and until they are told that this has ended.
     pub author_tags: Option<Box<AuthorTags>>,
+    /// The buffer of the running command's request, if that is long: the journal shares what fills most of it.
+    pub request: Option<LongText>,
     commands: Pending,
     /// For the effects of a [draft](super::draft): the journal had a reader when that began.
     was_wanted: bool,
@@ -65,13 +70,30 @@ impl Effects {
     /// The change log gets the journal's encoding, never the reverse: the journal's chunks must not depend on the log.
     #[inline]
     fn collect(&mut self, cause: Cause, db: usize, args: &[&[u8]], raw: Option<&[u8]>) {
-        let raw = match self.wanted {
-            true => Some(self.commands.push(db, self.audience, args, raw)),
-            false => raw,
+        let is_done = !self.wanted || self.request.is_some() && self.collect_shared(db, args);
+        let raw = match is_done {
+            true => raw,
+            false => Some(self.commands.push(db, self.audience, args, raw)),
         };
         if let Some(log) = &mut self.log {
             log.add(db, cause, args, raw);
         }
+    }
+
+    /// Collects a command if it has a word that the journal can share with the request.
+    #[cold]
+    fn collect_shared(&mut self, db: usize, args: &[&[u8]]) -> bool {
+        let mut words = (args.iter().enumerate()).filter(|_| self.audience == Audience::Everyone);
+        let long = words.find_map(|(at, word)| Some((at, self.shared(word)?)));
+        long.map(|long| self.commands.push_around(db, args, long))
+            .is_some()
+    }
+
+    /// These bytes without a copy, if they are most of the request's buffer.
+    #[inline]
+    fn shared(&self, bytes: &[u8]) -> Option<Bytes> {
+        let part = self.request.as_ref()?.part(bytes)?;
+        Some(Bytes::from_owner(part.freeze()).slice_ref(bytes))
     }
 
     /// Adds a command to the change log that has changed data, although it is no write.
@@ -338,8 +360,9 @@ impl Effects {
         write_list(&mut self.commands, journal, wrap);
         if verbatim {
             journal.select(db as u32);
-            match raw {
-                Some(raw) => journal.append_raw(raw),
+            match raw.map(|raw| self.shared(raw).ok_or(raw)) {
+                Some(Ok(shared)) => journal.append_chunk(shared),
+                Some(Err(raw)) => journal.append_raw(raw),
                 None => journal.append_command(args),
             }
         }
@@ -437,6 +460,41 @@ mod tests {
                 let [without, with] = [false, true].map(|log| chunks(is_nested, len, log));
                 assert_eq!(with, without, "{is_nested} {len}");
             }
+        }
+    }
+
+    #[test]
+    fn the_journal_shares_a_long_word_with_its_request() {
+        let (long, mut raw) = (alloc::vec![7; 100_000], Vec::new());
+        crate::resp::write_command(&mut raw, &[b"SET", b"k", &long]);
+        let request = LongText::from(raw);
+        let word = &request[request.len() - long.len() - 2..][..long.len()];
+        let (verbatim, replaced) = (
+            [b"SET", &b"k"[..], word],
+            [b"SET", &b"k"[..], word, b"PXAT", b"1"],
+        );
+        for words in [&verbatim[..], &replaced] {
+            let (mut journal, mut expected) = (Journal::new(0), Vec::new());
+            journal.assume_db(0);
+            let mut effects = Effects {
+                wanted: true,
+                dirty: 1,
+                request: Some(request.clone()),
+                ..Effects::default()
+            };
+            if words != verbatim {
+                effects.instead(0, words);
+            }
+            effects.end(&mut journal, 0, true, &verbatim, Some(&request));
+            journal.seal();
+            let chunks = Vec::from_iter(journal.read(0, u64::MAX));
+            crate::resp::write_command(&mut expected, words);
+            assert!(chunks.concat() == expected);
+            assert!(
+                chunks
+                    .iter()
+                    .any(|it| it.as_ptr_range().contains(&word.as_ptr()))
+            );
         }
     }
 

@@ -188,14 +188,8 @@ impl Turn<'_> {
                 let mut kept = mem::take(&mut session.query);
                 let need = kept.len() + bytes.len();
                 if need > kept.capacity() {
-                    let room = buffer_capacity(need);
-                    let whole = session.partial.wanted(0);
-                    // Adjust the last growth of the buffer for a long argument exactly, since the store will adopt
-                    // the buffer.
-                    let is_word = (session.partial.large_element(ADOPT_MIN_BYTES))
-                        .is_some_and(|start| start <= whole / 16);
-                    let fits = is_word && (need..room).contains(&whole);
-                    kept.reserve_exact(if fits { whole } else { room } - kept.len());
+                    let room = capacity_for_word(&session.partial, need);
+                    kept.reserve_exact(room.unwrap_or_else(|| buffer_capacity(need)) - kept.len());
                 }
                 kept.extend_from_slice(bytes);
                 if kept.len() as u64 > state.config.client_query_buffer_limit {
@@ -513,6 +507,16 @@ impl Source {
             halted: false,
         }
     }
+}
+
+/// The final capacity for the buffer of a request that is mostly one long word, if its first `bytes` are enough to grant that.
+/// It is exact, since the store will adopt the buffer.
+pub(super) fn capacity_for_word(partial: &Partial, bytes: usize) -> Option<usize> {
+    /// A shorter buffer is copied when it grows, so it grows only once.
+    const COPIED_BYTES: usize = 2 << 20;
+    let (start, whole) = (partial.large_element(ADOPT_MIN_BYTES)?, partial.wanted(0));
+    let is_near = whole < buffer_capacity(bytes) || whole <= COPIED_BYTES.min(32 * bytes);
+    (start <= whole / 16 && is_near && bytes <= whole + whole / 16).then(|| whole.max(bytes))
 }
 
 /// The capacity for the buffer of an incomplete request. It grows by an eighth, which keeps the cost of growing low,

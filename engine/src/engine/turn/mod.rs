@@ -27,7 +27,7 @@ use batch::Origin;
 pub(crate) use batch::Scratch;
 use timing::{LongPart, Running};
 
-/// A request this long that fills its buffer: the store may adopt the buffer instead of copying.
+/// A request this long that fills most of its buffer: the store and the journal may adopt the buffer instead of copying.
 const ADOPT_MIN_BYTES: usize = 256 << 10;
 
 /// How exact the time of a step has to be.
@@ -269,7 +269,13 @@ impl<'a> Turn<'a> {
             }
             session.query = match source.origin {
                 Origin::Kept(kept) if source.done == 0 => kept.into_vec(),
-                origin => origin.bytes(self.reads)[source.done..].to_vec(),
+                origin => {
+                    let rest = &origin.bytes(self.reads)[source.done..];
+                    let room = batch::capacity_for_word(&session.partial, rest.len());
+                    let mut query = Vec::with_capacity(room.unwrap_or(rest.len()));
+                    query.extend_from_slice(rest);
+                    query
+                }
             };
             state.sessions.clients.weigh(source.conn);
             if resume {

@@ -236,9 +236,10 @@ fn execute_request(
     else {
         return execute_other(state, session, now, &item.kind, bytes);
     };
-    let lends = item.len >= ADOPT_MIN_BYTES && item.len == all.len();
+    let lends = item.len >= ADOPT_MIN_BYTES;
     if let (true, Origin::Kept(kept)) = (lends, origin) {
         state.keyspace.store.set_request_buffer(kept.clone());
+        state.keyspace.effects.request = Some(kept.clone());
     }
     let places = &batch.args[args.0 as usize..args.1 as usize];
     let unblocks = with_words(
@@ -257,6 +258,7 @@ fn execute_request(
     );
     if lends {
         state.keyspace.store.clear_request_buffer();
+        state.keyspace.effects.request = None;
     }
     unblocks
 }

@@ -3,8 +3,10 @@
 use alloc::vec::Vec;
 use core::mem;
 
+use bytes::Bytes;
+
 use crate::journal::{Audience, Journal};
-use crate::resp::write_command;
+use crate::resp::{write_command, write_header, write_word};
 
 /// The size of a run of commands. One that is long and fills most of its memory becomes a chunk of the journal as it is.
 const RUN_BYTES: usize = 64 << 10;
@@ -27,6 +29,8 @@ pub(super) struct Pending {
 struct Run {
     db: usize,
     audience: Audience,
+    /// A long word that is shared with its request, and precedes `bytes`. Its command begins in the run before.
+    word: Option<Bytes>,
     bytes: Vec<u8>,
 }
 
@@ -61,6 +65,23 @@ impl Pending {
         &run[start..]
     }
 
+    /// Adds a command for everybody, without copying its word at the index `at`.
+    pub(crate) fn push_around(&mut self, db: usize, args: &[&[u8]], (at, word): (usize, Bytes)) {
+        self.commands += 1;
+        let before = self.run_with_room(db, Audience::Everyone, 0);
+        write_header(before, args.len());
+        args[..at].iter().for_each(|it| write_word(before, it));
+        before.extend_from_slice(alloc::format!("${}\r\n", word.len()).as_bytes());
+        let mut bytes = Vec::from(b"\r\n");
+        (args[at + 1..].iter()).for_each(|it| write_word(&mut bytes, it));
+        self.runs.push(Run {
+            db,
+            audience: Audience::Everyone,
+            word: Some(word),
+            bytes,
+        });
+    }
+
     /// The run to which a command of at most `most` bytes is appended.
     #[inline]
     fn run_with_room(&mut self, db: usize, audience: Audience, most: usize) -> &mut Vec<u8> {
@@ -74,6 +95,7 @@ impl Pending {
             self.runs.push(Run {
                 db,
                 audience,
+                word: None,
                 bytes,
             });
         }
@@ -81,7 +103,7 @@ impl Pending {
         &mut self.runs[at].bytes
     }
 
-    /// Each run's database and bytes.
+    /// Each run's database and bytes. No word is shared.
     pub(crate) fn runs(&self) -> impl Iterator<Item = (usize, &[u8])> {
         self.runs.iter().map(|run| (run.db, &run.bytes[..]))
     }
@@ -99,6 +121,9 @@ impl Pending {
         self.commands = 0;
         for mut run in self.runs.drain(..) {
             journal.select(run.db as u32);
+            if let Some(word) = run.word {
+                journal.append_chunk(word);
+            }
             let (len, capacity) = (run.bytes.len(), run.bytes.capacity());
             if run.audience == Audience::Everyone && len >= RUN_BYTES / 2 && capacity <= len / 3 * 4
             {
