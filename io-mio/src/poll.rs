@@ -45,7 +45,7 @@ use mio::{Events, Interest, Token, Waker};
 use reprise_engine::{
     ConnId, DiskRequest, Effect, Input, Listener, Now, Report, Status, ThreadReport, Work,
 };
-use reprise_record::Recorded;
+use reprise_record::{Recorded, RecordedTurn};
 use reprise_undo::{Historian, Process};
 use smallvec::SmallVec;
 use std::io::{self, IoSlice};
@@ -70,6 +70,10 @@ const WRITE: usize = 128 * 1024;
 const WRITE_TO_CATCH_UP: usize = 32 * WRITE;
 /// Maximum number of slices in one write.
 const SLICES: usize = 64;
+/// After a write of this many bytes to the append-only file, the next waits for another turn.
+const LONG_APPEND: usize = 4 << 20;
+/// Long commands get further steps until their turn has lasted this many microseconds: a turn costs as much as a short step.
+const LONG_STEPS_US: u64 = 100;
 /// How long to wait for more requests while all replies wait for a sync anyway.
 const GATHER: Duration = Duration::from_micros(500);
 
@@ -127,6 +131,8 @@ pub(crate) struct Server {
     unsent: Vec<ConnId>,
     /// Inputs that arose while effects were applied; the engine gets them in the next turn.
     inputs: Vec<Input>,
+    /// The answer to a [`LONG_APPEND`], which the engine gets in the next turn, before those of the disk thread.
+    appended: Option<Input>,
     /// Connections that have ended, with the reason. The engine is told once they are owed no replies.
     leaving: Vec<(ConnId, String)>,
     /// The process's memory, as last reported.
@@ -198,6 +204,7 @@ impl Server {
             written: Vec::new(),
             unsent: Vec::new(),
             inputs: Vec::new(),
+            appended: None,
             leaving: Vec::new(),
             rss_bytes: 0,
             defrag: Defrag::NEW,
@@ -287,6 +294,7 @@ impl Server {
             }
             self.historian.update_memory_limit(&self.engine);
             self.apply_effects();
+            self.step_long_commands(now);
             let rss_bytes = || self.reporter.rss_bytes();
             (self.pressure).update(now.mono_us, rss_bytes, &mut self.engine, &mut self.defrag);
             self.defrag.step(now.mono_us, &mut self.engine, &self.clock);
@@ -361,6 +369,7 @@ impl Server {
         if (self.sockets).has_work_within(|id, room| self.engine.room(id, room))
             || !self.unsent.is_empty()
             || !self.inputs.is_empty()
+            || self.appended.is_some()
             || (self.leaving.iter()).any(|(conn, reason)| !self.owes_replies(*conn, reason))
         {
             return Some(Duration::ZERO);
@@ -423,6 +432,9 @@ impl Server {
                 true => self.leaving.push((conn, reason)),
                 false => self.inputs.push(Input::Closed { conn, reason }),
             }
+        }
+        if let Some(answer) = self.appended.take() {
+            self.engine.handle(now, answer);
         }
         while let Some(answered) = self.disk.answer() {
             self.report_slow(now, Work::Disk, answered.took);
@@ -529,19 +541,23 @@ impl Server {
         for arena in self.threads.arenas() {
             reads.extend(arena.reads());
         }
-        let mut turn = self.engine.receive(&reads);
-        self.clock.turn();
-        loop {
-            while turn.steps(|precision| self.clock.step(precision)) {
-                if turn.engine().has_long_command() {
-                    self.environment.pages.pause(true);
-                }
-            }
-            let Some(stall_us) = turn.stall() else {
+        let turn = self.engine.receive(&reads);
+        run_turn(turn, &mut self.clock, &mut self.environment.pages);
+    }
+
+    /// Fills a short turn, which began at `began`, with further steps of long commands.
+    fn step_long_commands(&mut self, began: Now) {
+        while self.engine.has_long_command()
+            && self.exit.is_none()
+            && self.unsent.is_empty()
+            && self.clock.last().mono_us < began.mono_us + LONG_STEPS_US
+        {
+            let turn = self.engine.receive(&[]);
+            let has_stepped = run_turn(turn, &mut self.clock, &mut self.environment.pages);
+            self.apply_effects();
+            if !has_stepped {
                 return;
-            };
-            std::thread::sleep(Duration::from_micros(stall_us));
-            self.clock.turn();
+            }
         }
     }
 
@@ -646,7 +662,15 @@ impl Server {
             } if file.is_increment() => {
                 let ((result, took), now) = (self.disk.append(file, &data), self.clock.last());
                 self.report_slow(now, Work::Disk, took);
-                self.engine.handle(now, Input::Disk { op, result });
+                // (Two files are written at the start of a rewrite.)
+                if let Some(earlier) = self.appended.take() {
+                    self.engine.handle(now, earlier);
+                }
+                let answer = Input::Disk { op, result };
+                match data.iter().map(|piece| piece.len()).sum() {
+                    LONG_APPEND.. => self.appended = Some(answer),
+                    _ => self.engine.handle(now, answer),
+                }
             }
             Effect::Disk { op, request } => self.disk.request(op, request),
             Effect::Close { conn } => self.close(conn),
@@ -803,5 +827,23 @@ impl Server {
             }
         }
         Ok(())
+    }
+}
+
+/// Does all steps of an engine's turn; false if there was none.
+fn run_turn(mut turn: RecordedTurn<'_>, clock: &mut Clock, pages: &mut Pages) -> bool {
+    let mut has_stepped = false;
+    loop {
+        clock.turn();
+        while turn.steps(|precision| clock.step(precision)) {
+            has_stepped = true;
+            if turn.engine().has_long_command() {
+                pages.pause(true);
+            }
+        }
+        let Some(stall_us) = turn.stall() else {
+            return has_stepped;
+        };
+        std::thread::sleep(Duration::from_micros(stall_us));
     }
 }

@@ -39,7 +39,7 @@ pub(crate) const REACH_BYTES: usize = 24;
 /// The version in the headers that this program writes. A file of calls with this version is played exactly; any other from
 /// its changes, or else with a stand-in for the runtime. So the number after the `+` rises when, between releases, the engine
 /// comes to ask other things of the disk or to reply differently.
-pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+13");
+pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+14");
 
 /// The versions that are played with [`Engine::keep_earlier_pace`](reprise_engine::Engine::keep_earlier_pace).
 pub(crate) const EARLIER_PACE: [&str; 4] = ["0.1.0", "0.1.0+1", "0.1.0+2", "0.1.0+3"];
