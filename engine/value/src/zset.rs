@@ -2,6 +2,7 @@
 //! member, score, …; a larger one a [`Tree`].
 
 mod ahead;
+mod builder;
 mod chunked;
 mod edit;
 mod index;
@@ -9,6 +10,7 @@ mod leaf;
 mod small;
 mod tree;
 
+pub use builder::Builder;
 pub use edit::Updated;
 pub use tree::Tree;
 
@@ -418,14 +420,6 @@ impl ZSet {
         }
     }
 
-    /// Adds a member that follows all others. [`ZSet::make_room`] has been called for it.
-    pub fn append(&mut self, member: &[u8], score: f64) {
-        match &mut self.0 {
-            Form::Pack(pack) => small::append(pack, member, score),
-            Form::Tree(tree) => tree.add(tree.hash(member), member, score),
-        }
-    }
-
     /// Moves the blocks of a part, which begins at chunk `from`; returns where the next begins. See [`Mover`].
     pub fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
         let tree = match &mut self.0 {
@@ -465,12 +459,9 @@ impl ZSet {
 
     #[cold]
     fn enlarge(&mut self, hash_key: (u64, u64)) {
-        let mut tree = Tree::new(hash_key);
-        for (member, score) in self.iter() {
-            let member = member.text();
-            tree.add(tree.hash(&member), &member, score);
-        }
-        self.0 = Form::Tree(Box::new(tree));
+        let mut builder = Builder::for_tree(self.len(), hash_key);
+        (self.iter()).for_each(|(member, score)| builder.push(&member.text(), score));
+        *self = builder.finish();
     }
 }
 

@@ -32,7 +32,7 @@ use crate::store::{Collection, Key, Place};
 use crate::value::hash::Limits;
 use crate::value::listpack::Entry;
 use crate::value::number::{parse_f64, write_f64};
-use crate::value::zset::{Updated, ZSet};
+use crate::value::zset::{Builder, Updated, ZSet};
 
 /// The longest member: the encoding has 32-bit offsets.
 const MAX_MEMBER_LEN: usize = u32::MAX as usize / 2;
@@ -122,7 +122,7 @@ pub(super) async fn from_sorted<'a>(
     (limits, allowance): (&Limits, &mut Allowance),
     pace: &mut Pace,
 ) -> Result<ZSet, CommandError> {
-    let (mut set, count) = (ZSet::new(), members.len());
+    let count = members.len();
     // Only in a set that may be small does the longest member matter.
     let looked_at = if count <= limits.max_entries {
         count
@@ -131,18 +131,21 @@ pub(super) async fn from_sorted<'a>(
     };
     let few: Vec<_> = members.by_ref().take(looked_at).collect();
     let longest = few.iter().map(|(member, _)| member.text().len()).max();
-    set.make_room(count, longest.unwrap_or(0), limits);
+    let mut set = Builder::new(count, longest.unwrap_or(0), limits);
     for (member, score) in few.into_iter().chain(members) {
         let text = member.text();
-        set.append(&text, score);
+        set.push(&text, score);
         if allowance.grow_to(set.memory_bytes()).is_err() {
-            pace.free(set.into_object()).await;
+            pace.free(set.abandon().into_object()).await;
             return Err(allowance.refusal());
         }
-        // The member and its place in the index wait for memory, and the set grows into fresh pages.
-        pace.spend_on(5 * LOOKUP, &text).await;
+        // The member's place in the index waits for memory, and the set grows into fresh pages.
+        pace.spend_on(2 * LOOKUP, &text).await;
     }
-    Ok(set)
+    while let Some(indexed) = set.finish_step() {
+        pace.spend(2 * indexed).await;
+    }
+    Ok(set.finish())
 }
 
 /// Stores the result at the destination, or deletes the destination if the result is empty.

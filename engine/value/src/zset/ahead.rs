@@ -3,12 +3,20 @@
 use smallvec::SmallVec;
 
 use super::index::Lookup;
-use super::tree::Tree;
+use super::tree::{Hash, Tree};
 use super::{Form, ZSet};
 use crate::hashtable::{TOGETHER, probe};
 
 /// A lookup that is about to happen.
-pub struct Ahead<'a>(&'a Tree, Lookup<'a>);
+pub struct Ahead<'a>(&'a Tree, Lookup<'a>, Hash);
+
+impl Ahead<'_> {
+    /// The score of the member for which it was prepared.
+    #[inline]
+    pub fn score(&self, member: &[u8]) -> Option<f64> {
+        self.0.score_by_hash(self.2, member)
+    }
+}
 
 impl ZSet {
     /// Prepares a prefetch for the lookup of a member, if the set is too large to stay in the cache.
@@ -16,9 +24,10 @@ impl ZSet {
     pub fn ahead(&self, member: &[u8]) -> Option<Ahead<'_>> {
         match &self.0 {
             Form::Tree(tree) if tree.is_worth_prefetching() => {
-                let lookup = tree.index.lookup(tree.hash(member).0);
+                let hash = tree.hash(member);
+                let lookup = tree.index.lookup(hash.0);
                 lookup.prefetch_segment();
-                Some(Ahead(tree, lookup))
+                Some(Ahead(tree, lookup, hash))
             }
             _ => None,
         }
@@ -29,7 +38,7 @@ impl ZSet {
 pub fn fetch(lookups: &[Ahead<'_>]) {
     lookups.iter().for_each(|ahead| ahead.1.prefetch());
     let mut leaves = SmallVec::<_, TOGETHER>::new();
-    for Ahead(tree, lookup) in lookups {
+    for Ahead(tree, lookup, _) in lookups {
         if let Some(leaf) = lookup.leaves().next().map(|number| tree.leaf(number)) {
             probe::prefetch_at(leaf);
             leaves.push(leaf);

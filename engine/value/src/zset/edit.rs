@@ -66,17 +66,7 @@ impl Tree {
     /// Adds a new member to a leaf, but not to the index. Returns the leaf's number.
     fn put(&mut self, hash: Hash, member: &[u8], score: f64) -> u32 {
         if self.root == NONE {
-            self.root = self.new_node(Node::default());
-            let root = self.root;
-            let first = self.new_leaf(root);
-            self.node_edit(root, |node| {
-                node.children.reserve_exact(room(1));
-                node.children.push(Child {
-                    bound: score,
-                    count: 0,
-                    number: first,
-                });
-            });
+            self.plant(score);
         }
         let mut number = self.leaf_for(score, member);
         let mut leaf = self.leaf(number);
@@ -92,6 +82,43 @@ impl Tree {
         self.count(number, 1);
         self.len += 1;
         number
+    }
+
+    /// Gives an empty tree a root with an empty leaf, for members from this score on. Returns the leaf's number.
+    fn plant(&mut self, bound: f64) -> u32 {
+        self.root = self.new_node(Node::default());
+        let number = self.new_leaf(self.root);
+        self.node_edit(self.root, |node| {
+            node.children.reserve_exact(room(1));
+            node.children.push(Child {
+                bound,
+                count: 0,
+                number,
+            });
+        });
+        number
+    }
+
+    /// Adds a leaf after the `last`, if there is one, but not its members to the index. Returns the leaf's number.
+    pub(super) fn append_leaf(&mut self, last: u32, leaf: Leaf) -> u32 {
+        let (bound, count) = (leaf.score(0), leaf.count());
+        let number = match last {
+            NONE => self.plant(bound),
+            _ => self.insert_empty_leaf(last, bound),
+        };
+        self.leaf_edit(number, |empty| *empty = leaf);
+        self.count(number, count as i64);
+        self.len += count;
+        number
+    }
+
+    fn insert_empty_leaf(&mut self, after: u32, bound: f64) -> u32 {
+        let child = Child {
+            bound,
+            count: 0,
+            number: NONE,
+        };
+        self.insert_leaf(after, child, Leaf::default())
     }
 
     /// Changes the score of the member at a place.
@@ -284,12 +311,7 @@ impl Tree {
         let one = count == 1;
         if at == count && (one || self.neighbour(number, false).is_none()) {
             // Insertions in ascending order leave full leaves behind.
-            let child = Child {
-                bound: score,
-                count: 0,
-                number: NONE,
-            };
-            return (self.insert_leaf(number, child, Leaf::default()), 0);
+            return (self.insert_empty_leaf(number, score), 0);
         }
         if at == 0 && (one || self.neighbour(number, true).is_none()) {
             // Members arrive in descending order: add a leaf before this one, so that no members move.

@@ -19,6 +19,7 @@ use crate::hashtable::probe;
 use crate::mover::Mover;
 use crate::size_class::size_class;
 use alloc::rc::Rc;
+use alloc::vec::Vec;
 
 /// Average number of entries in a segment.
 const MEAN_ENTRIES: usize = 64;
@@ -42,17 +43,80 @@ fn hash_of(entry: u64) -> u32 {
     (entry >> 32) as u32
 }
 
+#[inline]
+fn entry_of(hash: u32, leaf: u32) -> u64 {
+    u64::from(hash) << 32 | u64::from(leaf)
+}
+
+/// The segment for a hash among `count`, and the number of leading bits that all its hashes share.
+#[inline]
+fn locate(count: usize, hash: u32) -> (usize, u32) {
+    let (count, level) = (count as u64, count.max(1).ilog2());
+    let backwards = u64::from(hash.reverse_bits());
+    let wide = backwards & ((2 << level) - 1);
+    let number = if wide < count {
+        wide
+    } else {
+        wide & !(1 << level)
+    };
+    let is_split = number & ((1 << level) - 1) < count.saturating_sub(1 << level);
+    (number as usize, level + u32::from(is_split))
+}
+
+/// The entries of an index whose size is known in advance.
+pub(super) struct IndexBuilder {
+    /// For each segment, in no order.
+    segments: Vec<Vec<u64>>,
+    len: usize,
+}
+
+impl IndexBuilder {
+    pub(super) fn new(entries: usize) -> IndexBuilder {
+        IndexBuilder {
+            segments: alloc::vec![Vec::new(); entries.div_ceil(MEAN_ENTRIES)],
+            len: 0,
+        }
+    }
+
+    /// See [`Index::insert`].
+    #[inline]
+    pub(super) fn push(&mut self, hash: u32, leaf: u32) {
+        let number = locate(self.segments.len(), hash).0;
+        let entries = &mut self.segments[number];
+        if entries.len() == entries.capacity() {
+            entries.reserve_exact(MEAN_ENTRIES);
+        }
+        entries.push(entry_of(hash, leaf));
+        self.len += 1;
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.len * size_of::<u64>()
+    }
+
+    /// Gives an index, which began empty, its next segment. Returns the number of its entries; `None` if there is no next.
+    pub(super) fn move_segment(&mut self, index: &mut Index) -> Option<usize> {
+        let mut entries = core::mem::take(self.segments.get_mut(index.segments.len())?);
+        entries.sort_unstable();
+        let segment = Segment::of(&entries);
+        index.memory += segment.memory_bytes();
+        index.segments.push(segment);
+        (index.len, self.len) = (index.len + entries.len(), self.len - entries.len());
+        Some(entries.len())
+    }
+}
+
 impl Segment {
     fn of(entries: &[u64]) -> Segment {
         if entries.is_empty() {
             return Segment(None);
         }
         let room = (size_class(RC_HEADER + 8 + entries.len() * 8) - RC_HEADER) / 8;
-        let all = (0..room).map(|i| match i {
-            0 => entries.len() as u64,
-            _ => entries.get(i - 1).copied().unwrap_or_default(),
-        });
-        Segment(Some(all.collect()))
+        let mut shared: Rc<[u64]> = core::iter::repeat_n(0, room).collect();
+        let words = make_mut_slice(&mut shared);
+        words[0] = entries.len() as u64;
+        words[1..=entries.len()].copy_from_slice(entries);
+        Segment(Some(shared))
     }
 
     #[inline]
@@ -179,18 +243,9 @@ impl Index {
         self.memory + self.segments.memory_bytes()
     }
 
-    /// The segment for a hash, and the number of leading bits that all its hashes share.
     #[inline]
     fn locate(&self, hash: u32) -> (usize, u32) {
-        let count = self.segments.len() as u64;
-        let level = count.max(1).ilog2();
-        let backwards = u64::from(hash.reverse_bits());
-        let wide = backwards & ((2 << level) - 1);
-        if wide < count {
-            let split = wide & ((1 << level) - 1) < count - (1 << level);
-            return (wide as usize, level + u32::from(split));
-        }
-        ((backwards & ((1 << level) - 1)) as usize, level)
+        locate(self.segments.len(), hash)
     }
 
     /// Begins the lookup of a hash. Does not read its segment yet.
@@ -234,7 +289,7 @@ impl Index {
         let (segment, bits) = self.segment_mut(hash);
         let before = segment.memory_bytes();
         let at = segment.place_of(hash, bits);
-        segment.insert(at, u64::from(hash) << 32 | u64::from(leaf));
+        segment.insert(at, entry_of(hash, leaf));
         let after = segment.memory_bytes();
         self.memory = self.memory - before + after;
         self.len += 1;
@@ -271,7 +326,7 @@ impl Index {
         let (segment, bits) = self.segment_mut(hash);
         let at = Index::find(segment, bits, hash, from);
         if let Some(words) = &mut segment.0 {
-            make_mut_slice(words)[1 + at] = u64::from(hash) << 32 | u64::from(to);
+            make_mut_slice(words)[1 + at] = entry_of(hash, to);
         }
     }
 

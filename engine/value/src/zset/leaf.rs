@@ -11,11 +11,13 @@
 //! The arrays are in native byte order, the header is little-endian; `slots` is a multiple of four. Searching for a
 //! member compares sixteen tags at once; searching for a position uses binary search over the scores.
 
+use super::tree::Hash;
 use crate::copy_on_write::make_mut_slice;
 use crate::hashtable::probe;
 use crate::mover::Mover;
 use crate::size_class::size_class;
 use alloc::rc::Rc;
+use alloc::vec::Vec;
 use core::cmp::Ordering;
 
 /// Maximum number of members: one word has a bit for each.
@@ -57,6 +59,59 @@ impl<'a> Pairs<'a> {
             score,
             &self.members[at.checked_sub(1).map_or(0, end)..end(at)],
         ))
+    }
+}
+
+/// The members of a leaf that is being filled in order.
+#[derive(Default)]
+pub(super) struct OpenLeaf {
+    hashes: Vec<Hash>,
+    scores: Vec<[u8; 8]>,
+    ends: Vec<[u8; 4]>,
+    members: Vec<u8>,
+}
+
+impl OpenLeaf {
+    /// See [`Leaf::has_room`].
+    #[inline]
+    pub(super) fn has_room(&self, member: usize) -> bool {
+        Leaf::may_have(self.hashes.len() + 1, self.members.len() + member)
+    }
+
+    #[inline]
+    pub(super) fn push(&mut self, hash: Hash, score: f64, member: &[u8]) {
+        self.members.extend_from_slice(member);
+        self.hashes.push(hash);
+        self.scores.push(score.to_ne_bytes());
+        self.ends.push((self.members.len() as u32).to_ne_bytes());
+    }
+
+    pub(super) fn hashes(&self) -> &[Hash] {
+        &self.hashes
+    }
+
+    pub(super) fn to_leaf(&self) -> Leaf {
+        let mut leaf = Leaf::with_room(self.hashes.len(), self.members.len());
+        let (slots, bytes) = (leaf.slots(), leaf.bytes_mut());
+        for (tag, hash) in bytes[HEADER..].iter_mut().zip(&self.hashes) {
+            *tag = hash.tag();
+        }
+        for (at, array) in [
+            (slots, self.scores.as_flattened()),
+            (9 * slots, self.ends.as_flattened()),
+            (SLOT * slots, &self.members),
+        ] {
+            bytes[HEADER + at..][..array.len()].copy_from_slice(array);
+        }
+        set_counts(bytes, self.hashes.len(), self.members.len());
+        leaf
+    }
+
+    pub(super) fn clear(&mut self) {
+        self.hashes.clear();
+        self.scores.clear();
+        self.ends.clear();
+        self.members.clear();
     }
 }
 
@@ -153,10 +208,12 @@ impl Leaf {
     /// Whether a member of this length may be added without exceeding the leaf's maximum size.
     #[inline]
     pub(super) fn has_room(&self, member: usize) -> bool {
-        let entries = self.count() + 1;
-        entries == 1
-            || (entries <= MAX_ENTRIES
-                && Leaf::needed(entries, self.data_len().saturating_add(member)) <= MAX_BYTES)
+        Leaf::may_have(self.count() + 1, self.data_len().saturating_add(member))
+    }
+
+    #[inline]
+    fn may_have(entries: usize, data: usize) -> bool {
+        entries == 1 || entries <= MAX_ENTRIES && Leaf::needed(entries, data) <= MAX_BYTES
     }
 
     /// The score at index `at`.

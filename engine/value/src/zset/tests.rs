@@ -41,6 +41,34 @@ fn scanned(set: &ZSet, count: usize) -> BTreeMap<Vec<u8>, f64> {
 }
 
 #[test]
+fn a_set_that_is_built_in_order_equals_one_that_has_grown() {
+    for (count, longest) in [
+        (0, 1),
+        (8, 1),
+        (9, 1),
+        (64, 5),
+        (65, 5),
+        (300, 3000),
+        (9000, 40),
+    ] {
+        let mut model = Model::default();
+        for n in 0..count {
+            let member = format!("{n:0len$}", len = n * 7 % longest);
+            model.0.insert(member.into(), (n / 100) as f64);
+        }
+        let (sorted, mut builder) = (model.sorted(), Builder::new(count, longest, &LIMITS));
+        (sorted.iter()).for_each(|(member, score)| builder.push(member, *score));
+        let mut set = builder.finish();
+        set.invariants();
+        assert_eq!(set.as_pack().is_some(), count <= 8);
+        assert!(contents(set.iter()) == sorted && scanned(&set, 10) == model.0);
+        set.set(b"new", 0.5, &LIMITS);
+        set.remove_range(0, count / 4 * 3);
+        set.invariants();
+    }
+}
+
+#[test]
 fn large_sorted_sets_are_converted_to_a_tree() {
     let of = |n: usize| {
         let mut set = ZSet::new();

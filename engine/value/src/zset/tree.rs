@@ -263,7 +263,12 @@ impl Tree {
     /// A member's score.
     #[inline]
     pub(super) fn score(&self, member: &[u8]) -> Option<f64> {
-        let place = self.find(self.hash(member), member)?;
+        self.score_by_hash(self.hash(member), member)
+    }
+
+    #[inline]
+    pub(super) fn score_by_hash(&self, hash: Hash, member: &[u8]) -> Option<f64> {
+        let place = self.find(hash, member)?;
         Some(self.leaf(place.leaf).score(place.at))
     }
 

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use crate::value::siphash::siphash;
 use hashbrown::HashTable;
+use smallvec::SmallVec;
 
 use super::{Members, from_sorted, journal_result, reply_members_in_steps, sort_members, store};
 use crate::data::allowance::Allowance;
@@ -18,10 +19,11 @@ use crate::data::set_algebra::without_repeats;
 use crate::data::string::integer;
 use crate::store::Object;
 use crate::value::hash::Limits;
+use crate::value::hashtable::TOGETHER;
 use crate::value::listpack::Entry;
 use crate::value::number::{parse_f64, parse_i64};
 use crate::value::set::Set;
-use crate::value::zset::ZSet;
+use crate::value::zset::{self, ZSet};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Operation {
@@ -322,18 +324,33 @@ async fn intersection<'a>(
     let [(first, weight), others @ ..] = &sources[..] else {
         return;
     };
-    for (member, own) in first.iter() {
-        let text = member.text();
-        let score = others.iter().try_fold(
-            not_nan(aggregate.share(*weight, own)),
-            |score, (other, weight)| {
-                Some(aggregate.of(score, aggregate.share(*weight, other.score(&text)?)))
-            },
-        );
-        if score.is_some_and(|score| !emit(member, score)) {
+    let mut members = first.iter();
+    loop {
+        let batch = SmallVec::<_, TOGETHER>::from_iter(members.by_ref().take(TOGETHER));
+        if batch.is_empty() {
             return;
         }
-        pace.spend_on(LOOKUP * sources.len(), &text).await;
+        // Most members that are looked up at all are looked up in the second set.
+        let mut lookups = SmallVec::<_, TOGETHER>::new();
+        if let Some((Source::Sorted(second), _)) = others.first() {
+            lookups.extend(batch.iter().map_while(|it| second.ahead(&it.0.text())));
+            zset::fetch(&lookups);
+        }
+        for (at, (member, own)) in batch.into_iter().enumerate() {
+            let (text, mut ahead) = (member.text(), lookups.get(at));
+            let score = others.iter().try_fold(
+                not_nan(aggregate.share(*weight, own)),
+                |score, (other, weight)| {
+                    let found =
+                        (ahead.take()).map_or_else(|| other.score(&text), |it| it.score(&text));
+                    Some(aggregate.of(score, aggregate.share(*weight, found?)))
+                },
+            );
+            if score.is_some_and(|score| !emit(member, score)) {
+                return;
+            }
+            pace.spend_on(LOOKUP * sources.len(), &text).await;
+        }
     }
 }
 
@@ -450,7 +467,7 @@ fn reply_all(d: &mut Data<'_>, args: &[&[u8]], operation: Operation, name: &str)
         let members = query
             .members(values, (&limits, &mut allowance), pace)
             .await?;
-        if members.len() > limits.max_entries {
+        if !query.scores || members.len() > limits.max_entries {
             reply_members_in_steps(out, members.into_iter(), query.scores, pace).await;
             return Ok(());
         }
