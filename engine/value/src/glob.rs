@@ -50,6 +50,12 @@ pub fn glob_match(pattern: &[u8], text: &[u8], ignore_case: bool) -> bool {
     pattern[p..].iter().all(|b| *b == b'*')
 }
 
+/// The first bytes of a pattern that stand for themselves: each text that it matches begins with them, if case matters.
+pub fn literal_prefix(pattern: &[u8]) -> &[u8] {
+    let special = pattern.iter().position(|byte| b"*?[\\".contains(byte));
+    &pattern[..special.unwrap_or(pattern.len())]
+}
+
 /// Matches one byte against the pattern element at `p`, which is not `*`. Returns the position after that element.
 pub fn match_one(pattern: &[u8], p: usize, byte: u8, ignore_case: bool) -> Option<usize> {
     match pattern.get(p)? {

@@ -28,6 +28,7 @@ pub mod mover;
 pub mod number;
 pub mod ordered_map;
 pub mod pack;
+pub mod prefixes;
 pub mod sample;
 pub mod set;
 pub mod siphash;

@@ -6,6 +6,8 @@ use alloc::vec::Vec;
 
 use crate::acl::UserId;
 use crate::face::ConnId;
+use crate::value::glob::{glob_match, literal_prefix};
+use crate::value::prefixes::Prefixes;
 
 /// The kinds of subscriptions, each with its own namespace.
 #[derive(
@@ -95,6 +97,8 @@ impl Subscriptions {
 #[derive(Debug, Default)]
 pub struct Channels {
     by_scope: [BTreeMap<Box<[u8]>, BTreeSet<ConnId>>; 3],
+    /// The patterns by their literal prefixes.
+    patterns: BTreeMap<Box<[u8]>, BTreeSet<Box<[u8]>>>,
 }
 
 impl Channels {
@@ -114,6 +118,10 @@ impl Channels {
         let listeners = self.by_scope[scope as usize]
             .entry(name.into())
             .or_default();
+        if scope == Scope::Pattern && listeners.is_empty() {
+            let alike = self.patterns.entry(literal_prefix(name).into());
+            alike.or_default().insert(name.into());
+        }
         listeners.insert(conn)
     }
 
@@ -135,9 +143,32 @@ impl Channels {
             listeners.remove(&conn);
             if listeners.is_empty() {
                 all.remove(name);
+                if scope == Scope::Pattern {
+                    self.remove_pattern(name);
+                }
             }
         }
         true
+    }
+
+    fn remove_pattern(&mut self, pattern: &[u8]) {
+        let prefix = literal_prefix(pattern);
+        let alike = self.patterns.get_mut(prefix).expect("it was added");
+        alike.remove(pattern);
+        if alike.is_empty() {
+            self.patterns.remove(prefix);
+        }
+    }
+
+    /// The patterns that match a channel, in order.
+    pub fn matching(&self, channel: &[u8]) -> Vec<&[u8]> {
+        let (mut prefixes, mut found) = (Prefixes::of(channel), Vec::new());
+        while let Some((_, alike)) = prefixes.next_in(&self.patterns) {
+            let alike = alike.iter().map(|pattern| &pattern[..]);
+            found.extend(alike.filter(|pattern| glob_match(pattern, channel, false)));
+        }
+        found.sort_unstable();
+        found
     }
 
     /// Removes all subscriptions of a session.
@@ -181,5 +212,35 @@ impl Channels {
     pub fn shard_channels(&self, is_wanted: impl Fn(&[u8]) -> bool) -> Vec<Box<[u8]>> {
         let names = self.by_scope[Scope::Shard as usize].keys();
         names.filter(|name| is_wanted(name)).cloned().collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    fn text(letters: &'static [u8]) -> impl Strategy<Value = Vec<u8>> {
+        prop::collection::vec(prop::sample::select(letters), 0..5)
+    }
+
+    proptest! {
+        #[test]
+        fn exactly_the_patterns_that_match_are_found(
+            patterns in prop::collection::vec((text(b"aabb*?[]\\"), any::<bool>()), 0..60),
+            channel in text(b"aabb*"),
+        ) {
+            let (mut channels, mut mine, conn) = (Channels::default(), Subscriptions::default(), ConnId::accepted(0, 0));
+            for (pattern, _) in &patterns {
+                channels.subscribe(conn, &mut mine, Scope::Pattern, pattern);
+            }
+            for (pattern, _) in patterns.iter().filter(|(_, goes)| *goes) {
+                channels.unsubscribe(conn, &mut mine, Scope::Pattern, pattern);
+            }
+            let all = mine.names(Scope::Pattern).iter().map(|it| &it[..]);
+            prop_assert!(all.filter(|it| glob_match(it, &channel, false)).eq(channels.matching(&channel)));
+            channels.forget(conn, &mut mine);
+            prop_assert!(channels.patterns.is_empty());
+        }
     }
 }

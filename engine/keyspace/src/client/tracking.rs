@@ -24,6 +24,7 @@ use smallvec::SmallVec;
 
 use crate::acl::LimitedUser;
 use crate::resp::{write_header, write_word};
+use crate::value::prefixes::Prefixes;
 
 /// The tracking mode of a session.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -269,31 +270,15 @@ impl Tracking {
 
     /// Records a changed key at all registered prefixes of it.
     fn note_prefixes(&mut self, db: usize, key: &[u8], by: u64) {
-        // In sorted order a key's prefixes come before it, the longest last. If an entry found while going back is no
-        // prefix, it may still share some first bytes with the key: real prefixes cannot be longer than that, so
-        // continue there.
-        let mut end = key;
-        let mut bound = Bound::Included(end);
-        loop {
-            let range = (Bound::Unbounded, bound);
-            let Some((prefix, entry)) = self.prefixes.range_mut::<[u8], _>(range).next_back()
-            else {
-                return;
-            };
-            if key.starts_with(prefix) {
-                let change = entry.changed.entry(key.into()).or_default();
-                change.by = by;
-                if !change.databases.contains(&db) {
-                    change.databases.push(db);
-                }
-                self.has_broadcasts = true;
-                end = &key[..prefix.len()];
-                bound = Bound::Excluded(end);
-            } else {
-                let common = (prefix.iter().zip(end).take_while(|(a, b)| a == b)).count();
-                end = &key[..common];
-                bound = Bound::Included(end);
+        let mut prefixes = Prefixes::of(key);
+        while let Some((prefix, _)) = prefixes.next_in(&self.prefixes) {
+            let entry = self.prefixes.get_mut(prefix).expect("it was just found");
+            let change = entry.changed.entry(key.into()).or_default();
+            change.by = by;
+            if !change.databases.contains(&db) {
+                change.databases.push(db);
             }
+            self.has_broadcasts = true;
         }
     }
 

@@ -246,10 +246,10 @@ fn fan_out(
         add(&[b"smessage", channel, text], conns);
     } else {
         add(&[b"message", channel, text], conns);
-        for (pattern, listeners) in channels.all(Scope::Pattern) {
-            if pattern.starts_with(prefix) && glob_match(pattern, channel, false) {
-                let conns = listeners.iter().copied().filter(hears).collect();
-                add(&[b"pmessage", pattern, channel, text], conns);
+        for pattern in channels.matching(channel) {
+            if pattern.starts_with(prefix) {
+                let conns = channels.listeners(Scope::Pattern, pattern).filter(hears);
+                add(&[b"pmessage", pattern, channel, text], conns.collect());
             }
         }
     }
