@@ -3,7 +3,7 @@
 use alloc::borrow::Cow;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt::{self, Display, Formatter};
+use core::fmt::{self, Display, Formatter, Write};
 
 /// Fields in the order in which they are shown. Prints as lines of INFO.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -62,6 +62,11 @@ impl Fields {
         });
     }
 
+    /// Removes all fields.
+    pub fn clear(&mut self) {
+        self.0.clear();
+    }
+
     /// All fields, in order.
     pub fn iter(&self) -> impl Iterator<Item = &Field> {
         self.0.iter()
@@ -106,43 +111,60 @@ impl Value {
 }
 
 impl Field {
-    fn write(&self, f: &mut Formatter<'_>, separator: char) -> fmt::Result {
+    fn write(&self, out: &mut impl Write, separator: char) -> fmt::Result {
         match (self.subject.as_ref())
-            .and_then(|subject| Some((subject, self.name.split_once("{}")?)))
+            .and_then(|subject| Some((subject, self.name.split_once('{')?)))
         {
-            Some((subject, (before, after))) => write!(f, "{before}{subject}{after}")?,
-            None => f.write_str(&self.name)?,
+            Some((subject, (before, after))) => {
+                out.write_str(before)?;
+                subject.write(out)?;
+                out.write_str(&after[1..])?;
+            }
+            None => out.write_str(&self.name)?,
         }
-        write!(f, "{separator}{}", self.value)
+        out.write_char(separator)?;
+        self.value.write(out)
+    }
+}
+
+impl Fields {
+    /// Appends the lines of INFO.
+    ///
+    /// # Errors
+    /// Those of `out`.
+    pub fn write(&self, out: &mut impl Write) -> fmt::Result {
+        self.iter().try_for_each(|field| {
+            field.write(out, ':')?;
+            out.write_str("\r\n")
+        })
+    }
+}
+
+impl Value {
+    fn write(&self, out: &mut impl Write) -> fmt::Result {
+        match self {
+            Value::Integer(n) => out.write_str(n.format_into(&mut fmt::NumBuffer::new())),
+            Value::Float(x) => write!(out, "{x}"),
+            Value::Fixed(x, places) => write!(out, "{x:.*}", *places),
+            Value::Status(_, word) => out.write_str(word),
+            Value::Text(text) => out.write_str(text),
+            Value::Record(fields) => fields.iter().enumerate().try_for_each(|(at, field)| {
+                out.write_str(if at > 0 { "," } else { "" })?;
+                field.write(out, '=')
+            }),
+        }
     }
 }
 
 impl Display for Fields {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        for field in self.iter() {
-            field.write(f, ':')?;
-            f.write_str("\r\n")?;
-        }
-        Ok(())
+        self.write(f)
     }
 }
 
 impl Display for Value {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        match self {
-            Value::Integer(n) => write!(f, "{n}"),
-            Value::Float(x) => write!(f, "{x}"),
-            Value::Fixed(x, places) => write!(f, "{x:.*}", *places),
-            Value::Status(_, word) => f.write_str(word),
-            Value::Text(text) => f.write_str(text),
-            Value::Record(fields) => {
-                for (at, field) in fields.iter().enumerate() {
-                    f.write_str(if at > 0 { "," } else { "" })?;
-                    field.write(f, '=')?;
-                }
-                Ok(())
-            }
-        }
+        self.write(f)
     }
 }
 

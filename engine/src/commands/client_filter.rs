@@ -76,8 +76,8 @@ struct Properties<'a> {
 }
 
 impl Properties<'_> {
-    /// For each property that is set, whether the client has it.
-    fn compare(&self, cx: &ClientFacts<'_>, client: &Session) -> impl Iterator<Item = bool> {
+    /// Whether the client has each property that is set, or with `!has`, none of them.
+    fn all_are(&self, has: bool, cx: &ClientFacts<'_>, client: &Session) -> bool {
         let is = |wanted: Option<&[u8]>, text: &dyn Fn() -> Vec<u8>| wanted.map(|w| *w == text());
         // (An empty name is none, which nobody can ask for.)
         let named = |wanted: Option<&[u8]>, name: &[u8]| wanted.map(|w| !w.is_empty() && w == name);
@@ -95,22 +95,19 @@ impl Properties<'_> {
             Address::Ip(socket) => socket.ip().to_string().into_bytes(),
             Address::Unix(path) => path.as_bytes().to_vec(),
         };
-        [
-            is(self.addr, &|| address(&client.peer).into_bytes()),
-            has_all(self.capa, &|| capabilities(client).to_vec()),
-            self.class.map(|class| class == Class::of(client)),
-            self.db.map(|db| db == client.db),
-            has_all(self.flags, &flags),
-            (!self.ids.is_empty()).then(|| self.ids.contains(&(client.id as i64))),
-            is(self.ip, &ip),
-            is(self.laddr, &|| address(&client.local).into_bytes()),
-            named(self.lib_name, &client.lib_name),
-            named(self.lib_ver, &client.lib_ver),
-            named(self.name, &client.name),
-            (self.user).map(|user| user == client.user && !client.is_primary()),
-        ]
-        .into_iter()
-        .flatten()
+        let fits = |found: Option<bool>| found != Some(!has);
+        fits(self.class.map(|class| class == Class::of(client)))
+            && fits(self.db.map(|db| db == client.db))
+            && fits((self.user).map(|user| user == client.user && !client.is_primary()))
+            && fits((!self.ids.is_empty()).then(|| self.ids.contains(&(client.id as i64))))
+            && fits(named(self.lib_name, &client.lib_name))
+            && fits(named(self.lib_ver, &client.lib_ver))
+            && fits(named(self.name, &client.name))
+            && fits(has_all(self.capa, &|| capabilities(client).to_vec()))
+            && fits(has_all(self.flags, &flags))
+            && fits(is(self.addr, &|| address(&client.peer).into_bytes()))
+            && fits(is(self.ip, &ip))
+            && fits(is(self.laddr, &|| address(&client.local).into_bytes()))
     }
 }
 
@@ -201,10 +198,10 @@ impl<'a> Filter<'a> {
     /// Whether a client is selected, apart from [`Filter::skip_self`].
     pub(crate) fn matches(&self, cx: &ClientFacts<'_>, client: &Session, now: Now) -> bool {
         let seconds = |since_ms: u64| (now.mono_ms().saturating_sub(since_ms) / 1000) as i64;
-        seconds(client.since_ms) >= self.max_age_s
+        self.has.all_are(true, cx, client)
+            && self.lacks.all_are(false, cx, client)
+            && seconds(client.since_ms) >= self.max_age_s
             && seconds(client.active_ms) >= self.idle_s
-            && self.has.compare(cx, client).all(|has| has)
-            && !self.lacks.compare(cx, client).any(|has| has)
     }
 
     /// Whether the filter names clients by something that other servers have, too.

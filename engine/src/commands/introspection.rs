@@ -27,7 +27,7 @@ fn named(index: &Index, name: &[u8]) -> Option<&'static Command> {
 pub(crate) fn all(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let index = &s.state.index;
     (s.state.command_infos).reply(&mut s.session.out, |out| {
-        out.array(index.callable().count());
+        out.array(index.callable().len());
         (index.callable()).for_each(|command| write_info(out, command));
     });
     Ok(())
@@ -35,7 +35,7 @@ pub(crate) fn all(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 
 /// `COMMAND COUNT`. <https://redis.io/commands/command-count/>
 pub(crate) fn count(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let commands = s.state.index.callable().count();
+    let commands = s.state.index.callable().len();
     s.session.out.int(commands as i64);
     Ok(())
 }

@@ -61,12 +61,13 @@ pub(crate) fn lolwut(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// Computes the next row; the row wraps around at its ends.
 fn next_row(row: &[bool], rule: u8) -> Vec<bool> {
-    let n = row.len();
-    (0..n)
-        .map(|i| {
-            let neighbours = [row[(i + n - 1) % n], row[i], row[(i + 1) % n]];
-            let pattern = (neighbours.iter()).fold(0, |all, &cell| all << 1 | u8::from(cell));
-            rule >> pattern & 1 == 1
-        })
-        .collect()
+    let (mut pattern, last) = (
+        u8::from(row[row.len() - 1]) << 1 | u8::from(row[0]),
+        [row[0]],
+    );
+    let next = row[1..].iter().chain(&last).map(|right| {
+        pattern = (pattern << 1 | u8::from(*right)) & 7;
+        rule >> pattern & 1 == 1
+    });
+    next.collect()
 }

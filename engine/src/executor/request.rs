@@ -134,8 +134,7 @@ pub(crate) fn find(index: &Index, args: &[&[u8]]) -> Option<(usize, &'static Com
     if command.subcommands.is_empty() || args.len() < 2 {
         return Some((number, command));
     }
-    let sub = command.subcommand(args[1])?;
-    Some((index.number(sub), sub))
+    index.subcommand(number, args[1])
 }
 
 /// The error for an unknown command.

@@ -346,8 +346,8 @@ pub struct Index {
     known: Vec<Known>,
     /// Commands with a new name (`rename-command`), by that name in lower case.
     renamed: BTreeMap<Vec<u8>, u16>,
-    /// Commands that `rename-command` has disabled.
-    removed: Vec<u16>,
+    /// The commands that are no subcommands, and that `rename-command` has not disabled.
+    callable: Vec<&'static Command>,
     /// The index without `rename-command`, if that is used.
     original: Option<Box<Index>>,
 }
@@ -360,7 +360,7 @@ impl Index {
             all: Vec::new(),
             known: Vec::new(),
             renamed: BTreeMap::new(),
-            removed: Vec::new(),
+            callable: groups.iter().copied().flatten().collect(),
             original: None,
         };
         for command in groups.iter().copied().flatten() {
@@ -380,7 +380,7 @@ impl Index {
     pub(crate) fn with_names(groups: &[&'static [Command]], names: &[(Vec<u8>, Vec<u8>)]) -> Index {
         let mut index = Index::new(groups);
         for (old, new) in names {
-            let Some((number, _)) = index.find(old) else {
+            let Some((number, command)) = index.find(old) else {
                 continue;
             };
             (index.original).get_or_insert_with(|| Box::new(Index::new(groups)));
@@ -392,7 +392,7 @@ impl Index {
                 *place = Index::DELETED;
             }
             if new.is_empty() {
-                index.removed.push(number);
+                index.callable.retain(|it| !core::ptr::eq(*it, command));
             } else {
                 index.renamed.insert(new.to_ascii_lowercase(), number);
             }
@@ -453,11 +453,8 @@ impl Index {
     }
 
     /// The commands that clients can call, without subcommands.
-    pub(crate) fn callable(&self) -> impl Iterator<Item = &'static Command> {
-        let all = self.all.iter().enumerate();
-        let top_level = all.filter(|(_, command)| !command.name.contains('|'));
-        let there = top_level.filter(|(number, _)| !self.removed.contains(&(*number as u16)));
-        there.map(|(_, command)| *command)
+    pub(crate) fn callable(&self) -> impl ExactSizeIterator<Item = &'static Command> {
+        self.callable.iter().copied()
     }
 
     #[cold]
@@ -480,12 +477,18 @@ impl Index {
         self.known[number].shape
     }
 
-    /// The number of a command or subcommand of the table.
-    pub fn number(&self, command: &'static Command) -> usize {
-        self.all
-            .iter()
-            .position(|c| core::ptr::eq(*c, command))
-            .unwrap_or(0)
+    /// Finds a subcommand of the command with this number, in any case; returns its number, too.
+    pub(crate) fn subcommand(
+        &self,
+        number: usize,
+        name: &[u8],
+    ) -> Option<(usize, &'static Command)> {
+        let container = self.all[number];
+        let found = container.subcommand(name)?;
+        Some((
+            number + 1 + container.subcommands.element_offset(found)?,
+            found,
+        ))
     }
 }
 

@@ -71,8 +71,7 @@ fn find(executor: &Executor<'_>, name: &[&[u8]]) -> Option<(usize, &'static Comm
     let Some(word) = name.get(1) else {
         return Some(found);
     };
-    let subcommand = found.1.subcommand(word)?;
-    Some((executor.commands().number(subcommand), subcommand))
+    executor.commands().subcommand(found.0, word)
 }
 
 fn with_key<'a>(name: &[&'a [u8]], key: &'a [u8]) -> SmallVec<&'a [u8], 3> {

@@ -204,13 +204,14 @@ impl Report<'_> {
 
     /// The text of the wanted sections, in which users' data is marked for the log.
     fn text(&self, wanted: impl Fn(&str, Shown) -> bool) -> String {
-        let mut text = String::new();
+        let (mut text, mut fields) = (String::with_capacity(1024), Fields::default());
         for (name, title, shown, section) in self.sections() {
             if wanted(name, shown) {
-                let mut fields = Fields::default();
+                fields.clear();
                 section(self, &mut fields);
                 let gap = if text.is_empty() { "" } else { "\r\n" };
-                text += &format!("{gap}# {title}\r\n{fields}");
+                text.extend([gap, "# ", title, "\r\n"]);
+                fields.write(&mut text).expect("a string takes all");
             }
         }
         text

@@ -311,7 +311,8 @@ impl Trial {
     /// Calls a command until it gets past its parser, and then more boldly. If it never does, returns the last refusal.
     fn exercise(&mut self, command: &'static Command, calls: &mut Calls) -> Result<(), String> {
         let (types, index) = (key_types(), &self.nodes[0].engine.state.index);
-        let uses = index.shape(index.number(command)).uses;
+        let number = index.all().iter().position(|it| it.name == command.name);
+        let uses = index.shape(number.unwrap()).uses;
         let is_withheld = is_for_operators(command) || matches!(uses, Uses::AllKeys(_));
         let mut outcome = Err(String::new());
         calls.is_bold = false;
