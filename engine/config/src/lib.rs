@@ -9,6 +9,7 @@
 
 extern crate alloc;
 
+mod by_name;
 mod comments;
 mod described;
 pub mod file;
@@ -110,10 +111,7 @@ impl Directive {
 
     /// Finds a directive by name or alias, in any case.
     pub fn find(name: &[u8]) -> Option<&'static Directive> {
-        DIRECTIVES.iter().find(|d| {
-            d.name.as_bytes().eq_ignore_ascii_case(name)
-                || (!d.alias.is_empty() && d.alias.as_bytes().eq_ignore_ascii_case(name))
-        })
+        by_name::find(name)
     }
 
     /// The spelling that matches `typed`: name or alias.
@@ -222,9 +220,9 @@ impl Config {
                     is_later == later && !name.is_empty() && glob_match(pattern, name, true)
                 })
             };
-            let later = matching(false).next().is_none();
+            let (later, earlier) = (matching(false).next().is_none(), found.len());
             for (directive, name, _) in matching(later) {
-                if !found.iter().any(|(n, _)| n.eq_ignore_ascii_case(name)) {
+                if !(found[..earlier].iter()).any(|(n, _)| n.eq_ignore_ascii_case(name)) {
                     found.push((name.to_vec(), directive.shown(self)));
                 }
             }
