@@ -212,7 +212,12 @@ impl HashTable {
     /// The value of a field.
     #[inline]
     pub fn get(&self, field: &[u8]) -> Option<&[u8]> {
-        let hash = self.hash(field);
+        self.get_hashed(self.hash(field), field)
+    }
+
+    /// Like `get`, for a field whose [`hash`](Self::hash) is known.
+    #[inline]
+    pub(crate) fn get_hashed(&self, hash: u64, field: &[u8]) -> Option<&[u8]> {
         let leaf = self.root.as_ref()?.leaf(hash);
         leaf.find(hash as u8, field).map(|place| leaf.value(&place))
     }
@@ -240,17 +245,17 @@ impl HashTable {
 
     /// Sets a field's value; returns whether the field is new.
     pub fn insert(&mut self, field: &[u8], value: &[u8]) -> bool {
-        self.put(field, value, true)
+        self.put(self.hash(field), field, value, true)
     }
 
     /// Adds a new field; returns `false` without a change if it exists.
     pub(crate) fn insert_new(&mut self, field: &[u8], value: &[u8]) -> bool {
-        self.put(field, value, false)
+        self.put(self.hash(field), field, value, false)
     }
 
+    /// Adds a field whose [`hash`](Self::hash) is known, or with `replace` changes its value; returns whether it is new.
     #[inline]
-    fn put(&mut self, field: &[u8], value: &[u8], replace: bool) -> bool {
-        let hash = self.hash(field);
+    pub(crate) fn put(&mut self, hash: u64, field: &[u8], value: &[u8], replace: bool) -> bool {
         loop {
             let root = self.root.get_or_insert_with(|| {
                 let node = Node::of_leaf(Leaf::empty());
@@ -303,7 +308,12 @@ impl HashTable {
 
     /// Removes a field; returns whether it existed.
     pub fn remove(&mut self, field: &[u8]) -> bool {
-        let hash = self.hash(field);
+        self.remove_hashed(self.hash(field), field)
+    }
+
+    /// Like `remove`, for a field whose [`hash`](Self::hash) is known.
+    #[inline]
+    pub(crate) fn remove_hashed(&mut self, hash: u64, field: &[u8]) -> bool {
         let Some(root) = self.root.as_mut() else {
             return false;
         };

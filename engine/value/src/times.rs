@@ -11,6 +11,7 @@
 
 use crate::hashtable::HashTable;
 use alloc::vec::Vec;
+use smallvec::SmallVec;
 
 /// The latest possible expiry, around the year 10889.
 pub const MAX_TIME_MS: u64 = (1 << 48) - 1;
@@ -65,35 +66,29 @@ impl Times {
 
     /// A field's expiry.
     pub fn get(&self, field: &[u8]) -> Option<u64> {
-        let bytes = self.by_field.get(field)?;
-        Some(u64::from_le_bytes(bytes.try_into().ok()?))
-    }
-
-    fn place(&self, field: &[u8], time: u64) -> Vec<u8> {
-        let mut place = (time << 16 | self.by_field.hash(field) & 0xFFFF)
-            .to_be_bytes()
-            .to_vec();
-        place.extend_from_slice(field);
-        place
+        time_of(self.by_field.get(field)?)
     }
 
     /// Sets or removes a field's expiry.
     pub(super) fn set(&mut self, field: &[u8], time: Option<u64>) {
-        let old = self.get(field);
-        let time = time.map(|time| time.min(MAX_TIME_MS));
+        let (hash, time) = (
+            self.by_field.hash(field),
+            time.map(|it| it.min(MAX_TIME_MS)),
+        );
+        let old = self.by_field.get_hashed(hash, field).and_then(time_of);
         if old == time {
             return;
         }
         if let Some(old) = old {
-            self.by_time.remove(&self.place(field, old));
+            self.by_time.remove(&place(hash, field, old));
         }
         match time {
             Some(time) => {
-                self.by_field.insert(field, &time.to_le_bytes());
-                self.by_time.insert(&self.place(field, time), b"");
+                self.by_field.put(hash, field, &time.to_le_bytes(), true);
+                self.by_time.insert(&place(hash, field, time), b"");
             }
             None => {
-                self.by_field.remove(field);
+                self.by_field.remove_hashed(hash, field);
             }
         }
         self.next = match (self.next, time) {
@@ -137,9 +132,10 @@ impl Times {
     pub(super) fn take_due(&mut self, before: u64, limit: usize) -> Vec<Vec<u8>> {
         let due = self.due(before, limit);
         for field in &due {
-            if let Some(time) = self.get(field) {
-                self.by_time.remove(&self.place(field, time));
-                self.by_field.remove(field);
+            let hash = self.by_field.hash(field);
+            if let Some(time) = self.by_field.get_hashed(hash, field).and_then(time_of) {
+                self.by_time.remove(&place(hash, field, time));
+                self.by_field.remove_hashed(hash, field);
             }
         }
         if !due.is_empty() {
@@ -178,6 +174,18 @@ impl Times {
         let least = self.by_time.iter().map(|(place, _)| split(place).0).min();
         assert_eq!((self.next, self.first()), (least, least));
     }
+}
+
+/// Decodes a value of the index by name.
+fn time_of(value: &[u8]) -> Option<u64> {
+    Some(u64::from_le_bytes(value.try_into().ok()?))
+}
+
+/// The key in the index by time of a field with this hash.
+fn place(hash: u64, field: &[u8], time: u64) -> SmallVec<u8, 64> {
+    let mut place = SmallVec::from((time << 16 | hash & 0xFFFF).to_be_bytes());
+    place.extend_from_slice_copy(field);
+    place
 }
 
 /// Splits a key of the index by time into time and field.

@@ -5,6 +5,8 @@
 
 use alloc::vec::Vec;
 
+use smallvec::SmallVec;
+
 use super::collection::{self, Reading};
 use super::context::Data;
 use super::error::Outcome;
@@ -184,17 +186,20 @@ pub(super) fn is_past(d: &Data<'_>, time: u64) -> bool {
     time <= d.now.unix_ms() && d.obeys_past_deadlines()
 }
 
+/// Elements or words. Most commands have few.
+pub(super) type Names<'a> = SmallVec<&'a [u8], 8>;
+
 /// The changes that a command made to the elements of one collection.
 #[derive(Default)]
 pub(super) struct Changes<'a> {
     /// Elements that got the new time.
-    pub timed: Vec<&'a [u8]>,
+    pub timed: Names<'a>,
     /// The condition (NX, XX, GT or LT) that these met.
     pub condition: Option<&'a [u8]>,
     /// Elements that no longer expire.
-    pub kept: Vec<&'a [u8]>,
+    pub kept: Names<'a>,
     /// Elements that were deleted.
-    pub deleted: Vec<&'a [u8]>,
+    pub deleted: Names<'a>,
     /// HGETDEL: all fields that it names. It is journalled as one HDEL of them, as in Redis.
     pub named: Option<&'a [&'a [u8]]>,
 }
@@ -241,10 +246,13 @@ pub(super) fn journal_deletions<C: Expiring>(d: &mut Data<'_>, key: Key<'_>, nam
 
 /// Journals a command that ends with `FIELDS n field …`, or with `MEMBERS`.
 pub(super) fn journal_elements<C: Expiring>(d: &mut Data<'_>, start: &[&[u8]], names: &[&[u8]]) {
+    if !d.keyspace.effects.are_read() {
+        return d.keyspace.effects.nothing();
+    }
     let count = ItoaBuffer::new(names.len() as i64);
-    let mut words = start.to_vec();
-    words.extend_from_slice(&[C::WORDS.keyword.as_bytes(), &count]);
-    words.extend_from_slice(names);
+    let mut words = Names::from(start);
+    words.extend([C::WORDS.keyword.as_bytes(), &count]);
+    words.extend(names);
     d.keyspace.effects.instead(d.db, &words);
 }
 
@@ -258,7 +266,7 @@ pub(super) fn journal_expiry<C: Expiring>(
 ) {
     if !names.is_empty() {
         let at = ItoaBuffer::new(at as i64);
-        let mut start: Vec<&[u8]> = alloc::vec![C::WORDS.expire_at, key.bytes, &at];
+        let mut start = Names::from([C::WORDS.expire_at, key.bytes, &at]);
         start.extend(condition);
         journal_elements::<C>(d, &start, names);
     }
@@ -297,7 +305,7 @@ pub(super) fn expire<C: Expiring>(
         condition: o.condition_word,
         ..Changes::default()
     };
-    let mut answers = Vec::new();
+    let mut answers = SmallVec::<_, 8>::new();
     collection::edit_counted(d, key, found, |value: &mut C| {
         value.before_expire(&limits);
         for name in names {

@@ -2,15 +2,15 @@
 //!
 //! They are journalled in a form that does not depend on the time: HPEXPIREAT, HPERSIST, HSET and HDEL.
 
-use alloc::vec::Vec;
+use smallvec::SmallVec;
 
 use super::collection;
 use super::context::Data;
 use super::error::Outcome;
 use super::expiring::Expiring;
 use super::expiring::{
-    Changes, delete_expired, edit, expire, is_past, journal_deletions, journal_expiry, persist,
-    reply_expiry,
+    Changes, Names, delete_expired, edit, expire, is_past, journal_deletions, journal_expiry,
+    persist, reply_expiry,
 };
 use super::field_options::{ExOptions, NewExpiry, parse_only_fields};
 use super::hash::reply;
@@ -214,7 +214,7 @@ pub fn hsetex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     });
     d.out.int(1);
     d.count_as(o.fields.len() / 2);
-    let names: Vec<&[u8]> = o.fields.iter().step_by(2).copied().collect();
+    let names: Names<'_> = o.fields.iter().step_by(2).copied().collect();
     let Some(place) = d.keyspace.store.find(d.db, key) else {
         // The new time is past, so the key was not even created; clients hear of its creation and deletion.
         d.keyspace.store.announce(d.db, key.bytes);
@@ -234,18 +234,18 @@ pub fn hsetex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     }
     // HSET clears the expiry of fields, so journal after it each expiry that was set or kept.
-    let mut words: Vec<&[u8]> = alloc::vec![b"HSET", key.bytes];
-    words.extend_from_slice(o.fields);
+    let mut words = Names::from([b"HSET", key.bytes]);
+    words.extend(o.fields);
     d.keyspace.effects.instead(d.db, &words);
     let hash = collection::of::<Hash>(d.value(place))?;
-    let mut timed: Vec<(u64, &[u8])> = names
+    let mut timed: SmallVec<(u64, &[u8]), 4> = names
         .iter()
         .filter_map(|name| Some((hash.time(name)?, *name)))
         .collect();
     timed.sort_unstable();
     timed.dedup();
     for run in timed.chunk_by(|a, b| a.0 == b.0) {
-        let names: Vec<&[u8]> = run.iter().map(|(_, name)| *name).collect();
+        let names: Names<'_> = run.iter().map(|(_, name)| *name).collect();
         journal_expiry::<Hash>(d, key, run[0].0, None, &names);
     }
     if matches!(time, NewExpiry::At(_)) {
