@@ -201,10 +201,18 @@ fn same_slot(pattern: &[u8], key: &[u8]) -> bool {
 struct Item {
     /// The element's text in the buffer.
     text: Range<usize>,
-    /// The number that it is sorted by.
-    score: f64,
-    /// The text that it is sorted by, if BY names an existing key.
-    by: Option<Range<usize>>,
+    /// The [`rank_of`] the number that it is sorted by; with ALPHA, [`TEXT`] if it has a text for that.
+    rank: i64,
+    /// That text.
+    by: Range<usize>,
+}
+
+const TEXT: i64 = 1;
+
+/// An integer that orders as a number does which is not NaN. Both zeros are 0.
+fn rank_of(number: f64) -> i64 {
+    let magnitude = number.abs().to_bits() as i64;
+    if number < 0.0 { -magnitude } else { magnitude }
 }
 
 /// The elements to sort.
@@ -222,8 +230,8 @@ impl Items {
         self.buffer.extend(text.is_empty().then_some(0));
         self.list.push(Item {
             text: start..start + text.len(),
-            score: 0.0,
-            by: None,
+            rank: 0,
+            by: 0..0,
         });
     }
 
@@ -231,12 +239,12 @@ impl Items {
     fn weigh(&mut self, index: usize, weight: &[u8], alpha: bool) -> bool {
         let item = &mut self.list[index];
         if alpha {
-            item.by = Some(self.buffer.len()..self.buffer.len() + weight.len());
+            (item.by, item.rank) = (self.buffer.len()..self.buffer.len() + weight.len(), TEXT);
             self.buffer.extend_from_slice(weight);
             return true;
         }
         parse_f64_bound(weight)
-            .map(|score| item.score = score)
+            .map(|score| item.rank = rank_of(score))
             .is_some()
     }
 
@@ -335,7 +343,7 @@ async fn collect_items(
 async fn parse_weights(items: &mut Items, pace: &mut Pace) -> Outcome {
     for item in &mut items.list {
         let text = &items.buffer[item.text.clone()];
-        item.score = parse_f64_bound(text).ok_or(NOT_A_NUMBER)?;
+        item.rank = rank_of(parse_f64_bound(text).ok_or(NOT_A_NUMBER)?);
         pace.spend_on(3, text).await;
     }
     Ok(())
@@ -354,25 +362,21 @@ async fn sort_items(
     let directed = |order: Ordering| if o.descending { order.reverse() } else { order };
     // As in Redis, whole texts are compared if the result is stored, else only up to the first NUL byte.
     let stored = o.store.is_some();
-    let texts = |a: &[u8], b: &[u8]| {
-        if stored {
-            a.cmp(b)
-        } else {
-            c_str(a).cmp(c_str(b))
-        }
-    };
     let text = |range: &Range<usize>| &items.buffer[range.clone()];
+    for item in items.list.iter_mut().filter(|_| o.alpha) {
+        if !by_pattern {
+            (item.by, item.rank) = (item.text.clone(), TEXT);
+        }
+        if !stored {
+            item.by.end = item.by.start + c_str(text(&item.by)).len();
+        }
+        pace.spend_on(1, text(&item.by)).await;
+    }
     let compare = |a: &Item, b: &Item| {
-        let order = match (o.alpha, by_pattern) {
-            (false, _) => (a.score.partial_cmp(&b.score))
-                .unwrap_or(Ordering::Equal)
-                .then_with(|| text(&a.text).cmp(text(&b.text))),
-            (true, false) => texts(text(&a.text), text(&b.text)),
-            (true, true) => match (&a.by, &b.by) {
-                (Some(a), Some(b)) => texts(text(a), text(b)),
-                (a, b) => a.is_some().cmp(&b.is_some()),
-            },
-        };
+        let order = a.rank.cmp(&b.rank).then_with(|| match o.alpha {
+            true => text(&a.by).cmp(text(&b.by)),
+            false => text(&a.text).cmp(text(&b.text)),
+        });
         // Equal items keep their order, which is that of their texts in the buffer.
         directed(order).then_with(|| a.text.start.cmp(&b.text.start))
     };

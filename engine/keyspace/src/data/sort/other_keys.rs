@@ -36,11 +36,9 @@ fn look_up<R>(
             field,
         } => (before, after, field),
     };
-    let name: smallvec::SmallVec<u8, 128> = [before, element, after]
-        .into_iter()
-        .flatten()
-        .copied()
-        .collect();
+    let mut name = smallvec::SmallVec::<u8, 128>::from(before);
+    name.extend_from_slice_copy(element);
+    name.extend_from_slice_copy(after);
     let key = d.key(&name);
     let Some(place) = d.lookup_read(key) else {
         return emit(d, None);
