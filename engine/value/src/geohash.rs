@@ -224,6 +224,11 @@ impl Area {
     pub fn distance(&self, position: Position) -> Option<f64> {
         match self.form {
             Form::Circle { radius } => {
+                // No way is shorter than that along a meridian. (The margin is for rounding.)
+                let north = latitude_distance(position.latitude, self.centre.latitude);
+                if north > radius * self.unit * 1.0001 + 1.0 {
+                    return None;
+                }
                 let away = distance(self.centre, position);
                 // As in Redis, the comparison treats NaN as inside.
                 let outside = away > radius * self.unit;
