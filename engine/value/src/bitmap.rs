@@ -103,14 +103,18 @@ fn append_block(
 ) {
     let mut parts = (sources.iter()).map(|it| &it[start.min(it.len())..end.min(it.len())]);
     let first = parts.next().unwrap_or(&[]);
-    let begins_with_others = matches!(
-        operation,
-        Operation::AndOr | Operation::Diff | Operation::Diff1
-    );
-    out.extend_from_slice(match begins_with_others {
-        true => parts.next().unwrap_or(&[]),
-        false => first,
-    });
+    // The first two are read together, which saves a copy.
+    match operation {
+        Operation::And => append(out, first, parts.next().unwrap_or(first), |a, b| a & b),
+        Operation::Or => append(out, first, parts.next().unwrap_or(&[]), |a, b| a | b),
+        Operation::Xor => append(out, first, parts.next().unwrap_or(&[]), |a, b| a ^ b),
+        Operation::Not => append(out, first, &[], |a, _| !a),
+        Operation::One => out.extend_from_slice(first),
+        Operation::AndOr | Operation::Diff | Operation::Diff1 => {
+            let [second, third] = [(); 2].map(|()| parts.next().unwrap_or(&[]));
+            append(out, second, third, |a, b| a | b);
+        }
+    }
     out.resize(end, 0);
     let block = &mut out[start..];
     if operation == Operation::One {
@@ -131,13 +135,21 @@ fn append_block(
         }
     }
     match operation {
-        Operation::And | Operation::Or | Operation::Xor => {}
+        Operation::And | Operation::Or | Operation::Xor | Operation::Not => {}
         Operation::AndOr => fold_padded(block, first, |a, b| a & b),
         Operation::Diff => fold_padded(block, first, |a, b| !a & b),
         Operation::Diff1 => fold(block, first, |a, b| a & !b),
-        Operation::Not => fold(block, first, |a, _| !a),
         Operation::One => fold(block, twice, |a, b| a & !b),
     }
+}
+
+/// Appends `f(a[i], b[i])` for each byte in the longer one. The shorter goes on with zeros.
+#[inline(always)]
+fn append(out: &mut Vec<u8>, a: &[u8], b: &[u8], f: impl Fn(u8, u8) -> u8) {
+    let both = a.len().min(b.len());
+    out.extend(a.iter().zip(b).map(|(a, b)| f(*a, *b)));
+    out.extend(a[both..].iter().map(|a| f(*a, 0)));
+    out.extend(b[both..].iter().map(|b| f(0, *b)));
 }
 
 /// Sets `a[i] = f(a[i], b[i])` for each byte in `b`.
