@@ -28,7 +28,7 @@ pub const MAX_RATIO: usize = MAX_MATCH / 3;
 /// and the next item overwrites the excess.
 pub const SLACK: usize = MAX_LITERAL;
 
-/// A string that is decompressed as it arrives grows by at most this many bytes at a time, which stay in the cache.
+/// Room is made for at most this many bytes of a result at a time, which stay in the cache.
 const GROWTH_MAX: usize = 32 << 10;
 
 /// A compressor. Its table of recent positions is reused to avoid allocations; the output depends only on the input.
@@ -91,6 +91,7 @@ impl Compressor {
     pub fn compress(&mut self, input: &[u8], limit: usize, out: &mut Vec<u8>) -> bool {
         self.begin(input);
         let start = out.len();
+        out.reserve(limit.min(input.len()).min(GROWTH_MAX));
         let fits = self.emit(input, usize::MAX, limit, start, out) == Some(true);
         if !fits {
             out.truncate(start);
@@ -148,11 +149,10 @@ impl Compressor {
             at = found;
             let room = (input.len() - at).min(MAX_MATCH);
             let length = MIN_MATCH
-                + input[at + MIN_MATCH..at + room]
-                    .iter()
-                    .zip(&input[from + MIN_MATCH..])
-                    .take_while(|(a, b)| a == b)
-                    .count();
+                + common_prefix(
+                    &input[at + MIN_MATCH..at + room],
+                    &input[from + MIN_MATCH..],
+                );
             literals(&input[literal_from..at], out);
             copy(length, at - from, out);
             at += length;
@@ -383,6 +383,25 @@ fn find_match(recent: &mut [u32], input: &[u8], positions: Range<usize>) -> Opti
     None
 }
 
+/// The number of equal bytes at the beginning. `b` is not the shorter one.
+#[inline]
+fn common_prefix(a: &[u8], b: &[u8]) -> usize {
+    let (words, rest) = a.as_chunks();
+    for (at, (a, b)) in words.iter().zip(b.as_chunks().0).enumerate() {
+        let difference = u64::from_le_bytes(*a) ^ u64::from_le_bytes(*b);
+        if difference != 0 {
+            return 8 * at + difference.trailing_zeros() as usize / 8;
+        }
+    }
+    let at = a.len() - rest.len();
+    at + rest
+        .iter()
+        .zip(&b[at..])
+        .take_while(|(a, b)| a == b)
+        .count()
+}
+
+#[inline]
 fn literals(run: &[u8], out: &mut Vec<u8>) {
     for piece in run.chunks(MAX_LITERAL) {
         out.push(piece.len() as u8 - 1);
@@ -390,16 +409,15 @@ fn literals(run: &[u8], out: &mut Vec<u8>) {
     }
 }
 
+#[inline]
 fn copy(length: usize, distance: usize, out: &mut Vec<u8>) {
     let (length, distance) = (length - 2, distance - 1);
     let high = (distance >> 8) as u8;
     if length < 7 {
-        out.push((length as u8) << 5 | high);
+        out.extend([(length as u8) << 5 | high, distance as u8]);
     } else {
-        out.push(7 << 5 | high);
-        out.push((length - 7) as u8);
+        out.extend([7 << 5 | high, (length - 7) as u8, distance as u8]);
     }
-    out.push(distance as u8);
 }
 
 #[cfg(test)]

@@ -384,6 +384,9 @@ impl Encoder {
 
     /// Writes a value with its type but without a key: the body of a DUMP payload.
     pub(super) fn object(&mut self, value: ValueView<'_>) {
+        /// Most payloads fit, and need not grow.
+        const USUAL_BYTES: usize = 512;
+        self.out.reserve(USUAL_BYTES);
         self.out.push(value_kind(value, self.origin));
         self.value(value);
     }
