@@ -125,31 +125,42 @@ impl CountMin {
 
     /// The sum of sketches of one shape, each times its weight. `None` if a counter or the total is out of range.
     pub(crate) async fn merged(sources: &[(&CountMin, i64)], pace: &mut Pace) -> Option<CountMin> {
+        match sources.first()?.0.cell_bytes() {
+            1 => CountMin::merged_cells::<1>(sources, pace).await,
+            2 => CountMin::merged_cells::<2>(sources, pace).await,
+            4 => CountMin::merged_cells::<4>(sources, pace).await,
+            _ => CountMin::merged_cells::<8>(sources, pace).await,
+        }
+    }
+
+    async fn merged_cells<const BYTES: usize>(
+        sources: &[(&CountMin, i64)],
+        pace: &mut Pace,
+    ) -> Option<CountMin> {
         let total = sources.iter().try_fold(0i64, |sum, (source, weight)| {
             sum.checked_add(i64::try_from(i128::from(source.total) * i128::from(*weight)).ok()?)
         });
         let (first, _) = sources.first()?;
-        let cell_bytes = first.cell_bytes();
-        let mut merged = CountMin::of_grid(first.grid, cell_bytes);
+        let mut merged = CountMin::of_grid(first.grid, BYTES);
         merged.total = total?.try_into().ok()?;
         let (mut sums, mut bytes) = (Vec::new(), Vec::new());
         for number in 0..merged.counters.len().div_ceil(PAGE) {
             sums.clear();
             for (source, weight) in sources {
                 let page = source.counters.page(number).unwrap_or_default();
-                let len = page.len() / cell_bytes;
+                let (counters, len) = (page.as_chunks::<BYTES>().0, page.len() / BYTES);
                 sums.resize(sums.len().max(len), 0i64);
-                for (sum, counter) in sums.iter_mut().zip(page.chunks_exact(cell_bytes)) {
+                for (sum, counter) in sums.iter_mut().zip(counters) {
                     let counter = i64::try_from(count_of(counter)).ok()?;
                     *sum = sum.checked_add(counter.checked_mul(*weight)?)?;
                 }
                 pace.spend(1 + len / 16).await;
             }
-            bytes.clear();
-            for sum in &sums {
+            bytes.resize(sums.len() * BYTES, 0);
+            for (sum, cell) in sums.iter().zip(bytes.as_chunks_mut::<BYTES>().0) {
                 let sum = u64::try_from(*sum).ok();
-                let sum = sum.filter(|sum| *sum <= counter_max(cell_bytes))?;
-                bytes.extend_from_slice(&sum.to_le_bytes()[..cell_bytes]);
+                let sum = sum.filter(|sum| *sum <= counter_max(BYTES))?;
+                cell.copy_from_slice(&sum.to_le_bytes()[..BYTES]);
             }
             merged.counters.write(number * PAGE, &bytes);
             pace.spend(sums.len() / 4).await;

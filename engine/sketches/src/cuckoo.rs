@@ -95,8 +95,11 @@ impl SubFilter<Shape> {
     /// The first slot of a bucket that has this content.
     fn find_in_bucket(&self, probe: Probe, content: u8) -> Option<usize> {
         let bucket = self.bucket(probe);
-        let mut slots = self.bytes.pieces(bucket.clone()).flatten();
-        Some(bucket.start + slots.position(|slot| *slot == content)?)
+        let mut start = bucket.start;
+        self.bytes.pieces(bucket).find_map(|slots| {
+            start += slots.len();
+            Some(start - slots.len() + slots.iter().position(|slot| *slot == content)?)
+        })
     }
 
     /// The first slot of either of the probe's buckets that has this content.
@@ -127,16 +130,18 @@ impl SubFilter<Shape> {
     }
 
     /// Makes room by moving up to `moves` fingerprints. If that is not enough, all move back.
-    fn put_by_moving(&mut self, mut probe: Probe, moves: usize) -> bool {
+    async fn put_by_moving(&mut self, mut probe: Probe, moves: usize, pace: &mut Pace) -> bool {
         for turn in 0..moves {
             probe = self.exchange(probe, turn).other();
             if let Some(at) = self.find_in_bucket(probe, FREE) {
                 self.bytes.write(at, &[probe.fingerprint]);
                 return true;
             }
+            pace.spend(units_of_put(self.shape.bucket_size)).await;
         }
         for turn in (0..moves).rev() {
             probe = self.exchange(probe.other(), turn);
+            pace.spend(1).await;
         }
         false
     }
@@ -170,7 +175,12 @@ impl Cuckoo {
         self.filters.push(shape, slots as usize, allowance)
     }
 
-    pub(crate) fn add(&mut self, item: &[u8], allowance: &mut Allowance) -> Result<(), AddError> {
+    pub(crate) async fn add(
+        &mut self,
+        item: &[u8],
+        allowance: &mut Allowance,
+        pace: &mut Pace,
+    ) -> Result<(), AddError> {
         let (probe, newest) = (Probe::of(item), self.filters.len() - 1);
         let moves = self.settings.max_iterations as usize;
         if !self
@@ -178,7 +188,7 @@ impl Cuckoo {
             .iter_mut()
             .rev()
             .any(|filter| filter.put(probe))
-            && !self.filters[newest].put_by_moving(probe, moves)
+            && !self.filters[newest].put_by_moving(probe, moves, pace).await
         {
             if self.settings.expansion == 0 {
                 return Err(AddError::Full);
@@ -273,6 +283,13 @@ impl Cuckoo {
             pace.spend(1 + slots.len() / 32).await;
         }
         is_emptied
+    }
+
+    /// The most units of work that moves may take for this many items. Few moves are like any work on a word of a request.
+    fn moving_units(&self, items: usize) -> usize {
+        const FEW_MOVES: u64 = 64;
+        let moves = self.settings.max_iterations.saturating_sub(FEW_MOVES);
+        items * moves as usize * units_of_put(self.settings.bucket_size as usize)
     }
 
     /// The most units of work that a compaction takes.

@@ -4,6 +4,7 @@ use alloc::format;
 use alloc::string::String;
 
 use reprise_keyspace::data::allowance::Allowance;
+use reprise_keyspace::data::pace::{Pace, at_once};
 use reprise_keyspace::module::{FuzzTarget, ModuleType};
 
 use crate::bloom::{self, Bloom};
@@ -177,7 +178,7 @@ pub(crate) const FUZZ_TARGETS: &[FuzzTarget] = &[
     }),
     ("cuckoo-header", |header| {
         let add = |it: &mut Cuckoo, item: &[u8], allowance: &mut Allowance| {
-            it.add(item, allowance).is_ok()
+            at_once(it.add(item, allowance, &mut Pace::endless())).is_ok()
         };
         fill(header, Cuckoo::of_header, add);
     }),

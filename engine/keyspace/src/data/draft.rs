@@ -22,13 +22,18 @@ use crate::store::{Collection, Key, Object, Place};
 const STEPS_AT_ONCE: usize = 3;
 
 /// What a write has access to, besides its values.
-pub(crate) struct Writing<'a> {
+pub struct Writing<'a> {
+    /// The database of its keys.
     pub db: usize,
     /// The words of its request.
     pub args: &'a [&'a [u8]],
+    /// The write's reply.
     pub out: &'a mut Output,
+    /// What the write journals.
     pub effects: &'a mut Effects,
+    /// The source of the write's chance.
     pub random: &'a mut Random,
+    /// Counts the write's work.
     pub pace: Pace,
 }
 
@@ -50,7 +55,7 @@ pub(crate) fn threshold(d: &Data<'_>) -> Option<usize> {
 /// Has `change` edit the collection at `place`, which has the type `C`; as a draft if that takes many `units`.
 ///
 /// `None` if a draft has begun: the handler must then return without any effect, and will be called again.
-pub(crate) fn edit<C: Collection, R: 'static>(
+pub fn edit<C: Collection, R: 'static>(
     d: &mut Data<'_>,
     args: &[&[u8]],
     (key, place): (Key<'_>, Place),

@@ -9,7 +9,7 @@ pub mod collection;
 pub mod comparison;
 pub mod context;
 pub mod counter;
-pub(crate) mod draft;
+pub mod draft;
 pub mod draw;
 pub mod effects;
 pub mod expire;

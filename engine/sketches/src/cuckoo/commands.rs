@@ -4,12 +4,14 @@ use alloc::format;
 use core::ops::RangeInclusive;
 
 use reprise_base::config::DataConfig;
+use reprise_base::resp::Output;
 use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::collection::{find, of, put};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
-use reprise_keyspace::data::long;
 use reprise_keyspace::data::options::{after, wrong_arity};
+use reprise_keyspace::data::pace::LOOKUP;
+use reprise_keyspace::data::{draft, long};
 use reprise_keyspace::store::{Key, Place};
 use reprise_value::number::parse_i64;
 
@@ -100,8 +102,12 @@ pub(crate) fn reserve(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     filter::reserve(d, args[1], |allowance| request.make(allowance))
 }
 
-/// The filter to which items are to be added. With a request, it is created if it does not exist.
-fn open(d: &mut Data<'_>, key: Key<'_>, request: Option<Request>) -> Result<Place, CommandError> {
+/// The filter to which items are to be added, and whether it is new. With a request, it is created if it does not exist.
+fn open(
+    d: &mut Data<'_>,
+    key: Key<'_>,
+    request: Option<Request>,
+) -> Result<(Place, bool), CommandError> {
     let check = |d: &Data<'_>, sub_filters: usize| match sub_filters
         < d.config.cf_max_expansions as usize
         || was_accepted(d)
@@ -111,7 +117,7 @@ fn open(d: &mut Data<'_>, key: Key<'_>, request: Option<Request>) -> Result<Plac
     };
     if let Some(place) = find::<Cuckoo>(d, key)? {
         check(d, of::<Cuckoo>(d.value(place))?.filters.len())?;
-        return Ok(place);
+        return Ok((place, false));
     }
     let request = request.ok_or(NOT_FOUND)?;
     if !request.has_valid_capacity() {
@@ -119,35 +125,67 @@ fn open(d: &mut Data<'_>, key: Key<'_>, request: Option<Request>) -> Result<Plac
     }
     check(d, 1)?;
     let cuckoo = filter::make(d, |allowance| request.make(allowance))?;
-    Ok(filter::create(d, key, cuckoo))
+    Ok((filter::create(d, key, cuckoo), true))
 }
 
-/// Returns whether the item was added: with `NX`, only if the filter does not have it.
-fn add_item<const NX: bool>(
-    cuckoo: &mut Cuckoo,
-    item: &[u8],
-    allowance: &mut Allowance,
-) -> Result<bool, AddError> {
-    if NX && cuckoo.contains(item) {
-        return Ok(false);
-    }
-    cuckoo.add(item, allowance).map(|()| true)
+/// Whether an item was added: with `NX`, only if the filter did not have it.
+type Added = Result<bool, AddError>;
+
+/// Adds the items from `args[first]` on, in steps if they may need many moves. `reply` gets the result for each, and its index.
+///
+/// Unless an item is added, the command is not journalled, and no client hears of it. If that is for lack of memory, it fails as
+/// a whole.
+fn add_items<const NX: bool>(
+    d: &mut Data<'_>,
+    (args, first): (&[&[u8]], usize),
+    request: Option<Request>,
+    reply: impl Fn(&mut Output, Added, usize) + 'static,
+) -> Outcome {
+    const NO_ROOM: Added = Err(AddError::CannotGrow(Refusal::Memory));
+    let key = d.first_key(args[1]);
+    let (place, is_new) = open(d, key, request)?;
+    let units = match is_new {
+        // (A draft must be the command's first effect.)
+        true => 0,
+        false => of::<Cuckoo>(d.value(place))?.moving_units(args.len() - first),
+    };
+    let mut allowance = d.allowance_to_store();
+    let add = async move |cuckoo: &mut Cuckoo, w: &mut draft::Writing<'_>| {
+        let (mut has_changed, mut refused_at) = (false, None);
+        for (at, item) in w.args.iter().enumerate().skip(first) {
+            // Replicas get only the items before one for which there is no memory.
+            let added = match refused_at {
+                Some(_) => NO_ROOM,
+                None if NX && cuckoo.contains(item) => Ok(false),
+                None => (cuckoo.add(item, &mut allowance, &mut w.pace).await).map(|()| true),
+            };
+            refused_at = refused_at.or((added == NO_ROOM).then_some(at));
+            has_changed |= added == Ok(true);
+            reply(w.out, added, at - first);
+            w.pace.spend_on(LOOKUP, item).await;
+        }
+        match refused_at {
+            Some(at) if has_changed => w.effects.instead(w.db, &w.args[..at]),
+            _ if !has_changed && allowance.is_exceeded() => return Err(allowance.refusal()),
+            _ => {}
+        }
+        Ok(has_changed)
+    };
+    d.counted(|d| {
+        let result = draft::edit(d, args, (key, place), units, add).unwrap_or(Ok(false));
+        let changes = usize::from(matches!(result, Ok(true)));
+        (result.map(drop), changes)
+    })
 }
 
 /// `CF.ADD key item`, and `CF.ADDNX`. <https://redis.io/commands/cf.add/>
 pub(crate) fn add<const NX: bool>(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let key = d.first_key(args[1]);
-    let place = open(d, key, Some(Request::of(d.config)))?;
-    filter::update(d, (key, place), |cuckoo, out, allowance| {
-        let result = add_item::<NX>(cuckoo, args[2], allowance);
-        match result {
-            Ok(is_added) => out.boolean(is_added),
-            Err(AddError::Full) => out.error("Filter is full"),
-            Err(AddError::CannotGrow(_)) => out.error("ERR Insufficient memory"),
-        }
-        result == Ok(true)
-    })?;
-    Ok(())
+    let request = Some(Request::of(d.config));
+    add_items::<NX>(d, (args, 2), request, |out, added, _| match added {
+        Ok(is_added) => out.boolean(is_added),
+        Err(AddError::Full) => out.error("Filter is full"),
+        Err(AddError::CannotGrow(_)) => out.error("ERR Insufficient memory"),
+    })
 }
 
 /// The options of `CF.INSERT`, and the index of its first item. As in Redis, an option is known by its first letter.
@@ -179,33 +217,17 @@ fn insert_options(d: &Data<'_>, args: &[&[u8]]) -> Result<(Option<Request>, usiz
 /// `CF.INSERT key [CAPACITY capacity] [NOCREATE] ITEMS item [item …]`, and `CF.INSERTNX`.
 /// <https://redis.io/commands/cf.insert/>
 pub(crate) fn insert<const NX: bool>(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    const NO_ROOM: Result<bool, AddError> = Err(AddError::CannotGrow(Refusal::Memory));
     let (request, first) = insert_options(d, args)?;
-    let key = d.first_key(args[1]);
-    let place = open(d, key, request)?;
-    let mut refused_at = None;
-    let changed = filter::update(d, (key, place), |cuckoo, out, allowance| {
-        let mut changed = false;
-        out.array(args.len() - first);
-        for (at, item) in args.iter().enumerate().skip(first) {
-            // Replicas get only the items before one for which there is no memory.
-            let result =
-                refused_at.map_or_else(|| add_item::<NX>(cuckoo, item, allowance), |_| NO_ROOM);
-            if result == NO_ROOM {
-                refused_at.get_or_insert(at);
-            }
-            changed |= result == Ok(true);
-            match out.resp3 && !NX {
-                true => out.boolean(result.is_ok()),
-                false => out.int(result.map_or(-1, i64::from)),
-            }
+    let count = args.len() - first;
+    add_items::<NX>(d, (args, first), request, move |out, added, index| {
+        if index == 0 {
+            out.array(count);
         }
-        changed
-    })?;
-    if let Some(at) = refused_at.filter(|_| changed) {
-        d.keyspace.effects.instead(d.db, &args[..at]);
-    }
-    Ok(())
+        match out.resp3 && !NX {
+            true => out.boolean(added.is_ok()),
+            false => out.int(added.map_or(-1, i64::from)),
+        }
+    })
 }
 
 /// `CF.COUNT key item`. <https://redis.io/commands/cf.count/>

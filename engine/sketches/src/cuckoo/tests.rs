@@ -17,7 +17,7 @@ fn filter(buckets: u64, bucket_size: u64, expansion: u64) -> Cuckoo {
 }
 
 fn add(cuckoo: &mut Cuckoo, item: &[u8]) -> Result<(), AddError> {
-    cuckoo.add(item, &mut Allowance::default())
+    at_once(cuckoo.add(item, &mut Allowance::default(), &mut Pace::endless()))
 }
 
 fn delete(cuckoo: &mut Cuckoo, item: &[u8]) {

@@ -85,6 +85,11 @@ impl Centroids {
         (self.runs[run..].iter()).flat_map(|run| run.centroids.iter().copied())
     }
 
+    /// The centroids, run by run.
+    pub(crate) fn runs(&self) -> impl Iterator<Item = &[Centroid]> {
+        self.runs.iter().map(|run| &run.centroids[..])
+    }
+
     /// The centroids of the run with this number.
     pub(crate) fn run(&self, number: usize) -> Option<&[Centroid]> {
         Some(&self.runs.get(number)?.centroids)

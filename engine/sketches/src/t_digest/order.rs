@@ -16,10 +16,16 @@ const COMPARISONS_MAX: usize = 24;
 
 /// With a sorted batch. Of equal means, the old one is first.
 pub(super) fn interleaved(old: &Centroids, batch: &[Centroid]) -> impl Iterator<Item = Centroid> {
-    let (mut old, mut batch) = (old.iter().peekable(), batch.iter().copied().peekable());
-    from_fn(move || match old.peek() {
-        Some(first) => (batch.next_if(|new| new.mean < first.mean)).or_else(|| old.next()),
-        None => batch.next(),
+    let (mut runs, mut run, mut batch) = (old.runs(), &[][..], batch);
+    from_fn(move || {
+        if run.is_empty() {
+            run = runs.next().unwrap_or_default();
+        }
+        match (run, batch) {
+            ([first, ..], [new, ..]) if new.mean >= first.mean => run.split_off_first().copied(),
+            (_, []) => run.split_off_first().copied(),
+            _ => batch.split_off_first().copied(),
+        }
     })
 }
 

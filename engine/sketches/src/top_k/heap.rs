@@ -9,12 +9,16 @@ use core::iter::repeat_n;
 use core::mem;
 
 use reprise_base::data_type::Mover;
+use reprise_value::ordered_map::OrderedMap;
 use reprise_value::size_class::size_class;
 
 use crate::paged::COUNTS_BYTES;
 
 /// Entries of a page.
 const PAGE: usize = 170;
+
+/// A heap of more entries has an index. Up to here it is faster to look at them all than to keep one up to date.
+const SCANNED_MAX: usize = 2048;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Entry {
@@ -54,6 +58,8 @@ pub(crate) struct Heap {
     /// How many entries have an item, and the memory of those.
     items: usize,
     item_bytes: usize,
+    /// Above [`SCANNED_MAX`]: the fingerprint and the place of each entry that is not vacant.
+    index: OrderedMap<(u32, u32), ()>,
 }
 
 impl Heap {
@@ -95,6 +101,11 @@ impl Heap {
 
     pub(crate) fn find(&self, item: &[u8], fingerprint: u32) -> Option<usize> {
         let is_it = |entry: &Entry| entry.fingerprint == fingerprint && entry.item() == item;
+        if self.len > SCANNED_MAX {
+            let alike = (self.index.iter_from(&(fingerprint, 0)))
+                .map_while(|(it, ())| (it.0 == fingerprint).then_some(it.1 as usize));
+            return alike.filter(|index| is_it(self.at(*index))).last();
+        }
         let mut pages = self.pages.iter().enumerate().rev();
         pages.find_map(|(number, page)| Some(number * PAGE + page.iter().rposition(is_it)?))
     }
@@ -103,9 +114,25 @@ impl Heap {
     pub(crate) fn replace(&mut self, index: usize, new: Entry) -> Entry {
         self.items += usize::from(new.item.is_some());
         self.item_bytes += new.memory();
-        let old = mem::replace(self.at_mut(index), new);
+        let old = self.exchange(index, new);
         self.items -= usize::from(old.item.is_some());
         self.item_bytes -= old.memory();
+        old
+    }
+
+    /// Like `replace`, for an entry that moves within the heap.
+    fn exchange(&mut self, index: usize, new: Entry) -> Entry {
+        let is_indexed = self.len > SCANNED_MAX;
+        let key =
+            |it: &Entry| (is_indexed && !it.is_vacant()).then_some((it.fingerprint, index as u32));
+        let new_key = key(&new);
+        let old = mem::replace(self.at_mut(index), new);
+        if let Some(key) = key(&old) {
+            self.index.remove(&key);
+        }
+        if let Some(key) = new_key {
+            self.index.insert(key, ());
+        }
         old
     }
 
@@ -131,14 +158,16 @@ impl Heap {
 
     /// Moves an entry below all smaller ones. Its first move is also below an equal one.
     fn sink(&mut self, start: usize) {
-        let (count, mut index) = (self.at(start).count, start);
+        let (count, mut index, mut sinking) = (self.at(start).count, start, None);
         while let Some(child) = self.lesser_child(index)
             && (self.at(child).count < count || self.at(child).count == count && index == start)
         {
-            let rising = mem::take(self.at_mut(child));
-            let sinking = mem::replace(self.at_mut(index), rising);
-            *self.at_mut(child) = sinking;
+            let rising = self.exchange(child, Entry::default());
+            sinking.get_or_insert(self.exchange(index, rising));
             index = child;
+        }
+        if let Some(sinking) = sinking {
+            self.exchange(index, sinking);
         }
     }
 
@@ -149,7 +178,8 @@ impl Heap {
             _ => size_class(COUNTS_BYTES + len * size_of::<Entry>()),
         };
         let list = size_class(self.pages.len() * size_of::<Rc<[Entry]>>());
-        list + self.len / PAGE * page(PAGE) + page(self.len % PAGE) + self.item_bytes
+        let pages = self.len / PAGE * page(PAGE) + page(self.len % PAGE);
+        list + pages + self.item_bytes + self.index.len() * size_of::<(u32, u32)>() * 3 / 2
     }
 
     pub(crate) fn allocations(&self) -> usize {
@@ -160,7 +190,7 @@ impl Heap {
     pub(crate) fn free_step(&mut self, budget: usize) -> bool {
         let left = self.pages.len().saturating_sub(budget.div_ceil(PAGE));
         self.pages.truncate(left);
-        left == 0
+        left == 0 && self.index.free_step(budget)
     }
 
     /// Moves the items of a few entries from this one on; returns the next. A page moves with its first entry.
@@ -182,6 +212,14 @@ impl Heap {
     /// The order is not among them: a count that has decayed stays in its place.
     pub(crate) fn invariants(&self) {
         assert!(self.len > 0 && self.iter().count() == self.len);
+        let listed =
+            (self.iter().zip(0..)).filter(|(it, _)| self.len > SCANNED_MAX && !it.is_vacant());
+        let keys = listed.map(|(it, index)| {
+            self.index
+                .get(&(it.fingerprint, index))
+                .expect("it is indexed")
+        });
+        assert_eq!(keys.count(), self.index.len());
         assert_eq!(self.items, self.iter().flat_map(|it| &it.item).count());
         assert_eq!(self.item_bytes, self.iter().map(Entry::memory).sum());
     }

@@ -30,6 +30,23 @@ fn the_most_frequent_items_are_listed_and_no_count_is_too_large() {
 }
 
 #[test]
+fn a_large_heap_finds_the_items_that_it_has() {
+    let (mut sketch, random) = (TopK::new(2100, 20_000, 3, 0.9).unwrap(), &mut random(3));
+    for _ in 0..20_000 {
+        sketch.add(&item(zipf(random, 10_000)), 1);
+    }
+    for sketch in [&sketch, &reloaded(&sketch)] {
+        sketch.invariants();
+        let mut listed = Vec::from_iter(sketch.heap.iter().map(Entry::item));
+        listed.sort_unstable();
+        listed.dedup();
+        assert_eq!(listed.len(), 2100);
+        let mut all = (0..10_000).map(item);
+        assert!(all.all(|it| sketch.is_listed(&it) == listed.binary_search(&&it[..]).is_ok()));
+    }
+}
+
+#[test]
 fn a_sketch_goes_on_in_the_same_way_after_it_was_saved() {
     let random = &mut random(2);
     let mut sketch = TopK::new(5, 4, 3, 0.95).unwrap();
