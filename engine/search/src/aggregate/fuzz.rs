@@ -62,7 +62,7 @@ async fn own_part(aggregation: &Aggregation, pace: &mut Pace) -> Result<Bytes, C
             .cycle()
             .skip(first)
             .take(aggregation.plan.origins.len());
-        pipeline.add(row.cloned().collect(), pace).await?;
+        pipeline.add(&mut row.cloned().collect(), pace).await?;
     }
     pipeline.write(&mut part, pace).await?;
     part.reply(&mut out);

@@ -30,6 +30,8 @@ pub(crate) struct Grouping {
 pub(crate) struct Groups<'a> {
     grouping: &'a Grouping,
     all: BTreeMap<Row, Box<[State]>>,
+    /// The values that were looked up last. Their memory serves for the next.
+    key: Row,
     most: usize,
     draws: Draws,
     /// What the groups have added to [`Held`].
@@ -41,6 +43,7 @@ impl<'a> Groups<'a> {
         Groups {
             grouping,
             all: BTreeMap::new(),
+            key: Row::new(),
             most,
             draws: Draws { seed, count: 0 },
             bytes: 0,
@@ -61,13 +64,17 @@ impl<'a> Groups<'a> {
             return Err(TOO_MANY_COMBINATIONS);
         }
         for mut number in 0..combinations {
-            let key = Vec::from_iter(slots.iter().map(choices).map(|items| {
+            self.key.clear();
+            self.key.extend(slots.iter().map(choices).map(|items| {
                 let item = &items[number % items.len()];
                 number /= items.len();
                 item.clone()
             }));
-            spend(pace, LOOKUP, memory_of(&key)).await;
-            let states = states_of(&mut self.all, key, reducers, self.most, held)?;
+            spend(pace, LOOKUP, memory_of(&self.key)).await;
+            let states = match self.all.get_mut(&self.key) {
+                Some(states) => states,
+                None => states_of(&mut self.all, self.key.clone(), reducers, self.most, held)?,
+            };
             for (reducer, state) in reducers.iter().zip(states) {
                 reducer.add(state, row, &mut self.draws, held, pace).await?;
             }

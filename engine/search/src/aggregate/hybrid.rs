@@ -162,10 +162,8 @@ impl Hybrid {
             );
             lists[at] = Candidates::new(hits.norm, &self.allowance);
             for hit in &matches[..most] {
-                let (key, mut row) = (
-                    Rc::clone(view.index.key(hit.document)),
-                    rows.next(&self.allowance, pace).await?,
-                );
+                let (key, mut row) = (Rc::clone(view.index.key(hit.document)), Vec::new());
+                rows.fill(&mut row, &self.allowance, pace).await?;
                 if let Some(slot) = self.explanation.filter(|_| at == 0) {
                     row[slot] = Box::pin(view.explain_score(query, &terms, *hit, pace))
                         .await
@@ -302,7 +300,7 @@ impl Hybrid {
                 pace.spend(8 * LOOKUP).await;
             }
             pace.spend(2 + hit.row.len()).await;
-            pipeline.add(hit.row, pace).await?;
+            pipeline.add(&mut hit.row, pace).await?;
         }
         let mut results = pipeline.finish(pace).await?;
         out.map(4);

@@ -213,8 +213,9 @@ impl Aggregation {
             wanted.iter().map(|it| it.document),
         );
         let mut candidates = Candidates::new(hits.norm, &self.allowance);
+        let mut row = Vec::new();
         for hit in wanted {
-            let mut row = rows.next(&self.allowance, pace).await?;
+            rows.fill(&mut row, &self.allowance, pace).await?;
             set_measures(origins, &mut row, |number| measure(&hits, hit, number));
             if sends_candidates {
                 let nearness = query
@@ -226,10 +227,10 @@ impl Aggregation {
                     key,
                     score: hit.score,
                     distance: nearness.unwrap_or(0.0),
-                    row,
+                    row: core::mem::take(&mut row),
                 })?;
             } else {
-                pipeline.add(row, pace).await?;
+                pipeline.add(&mut row, pace).await?;
             }
         }
         if !view.scope.is_part {
@@ -265,7 +266,7 @@ impl Aggregation {
                 }
             }
             pace.spend(2 + origins.len()).await;
-            pipeline.add(candidate.row, pace).await?;
+            pipeline.add(&mut candidate.row, pace).await?;
         }
         deliver(pipeline.finish(pace).await?, self.lease, out, pace).await
     }

@@ -6,8 +6,8 @@
 //! its groups, or only the rows that may be wanted. The asked node runs that step again, and the others.
 
 use alloc::collections::VecDeque;
-
 use alloc::vec::Vec;
+use core::mem;
 
 use reprise_keyspace::data::allowance::Allowance;
 use reprise_keyspace::data::context::Data;
@@ -140,35 +140,40 @@ impl<'a> Pipeline<'a> {
         self.total += hits;
     }
 
-    /// Takes the row of a hit.
-    pub(crate) async fn add(&mut self, row: Row, pace: &mut Pace) -> Outcome {
+    /// Takes the row of a hit. Unless it is kept, its memory stays with the caller.
+    pub(crate) async fn add(&mut self, row: &mut Row, pace: &mut Pace) -> Outcome {
         self.total += 1;
         self.pass(row, pace).await
     }
 
-    async fn pass(&mut self, mut row: Row, pace: &mut Pace) -> Outcome {
+    async fn pass(&mut self, row: &mut Row, pace: &mut Pace) -> Outcome {
         let mut computed_bytes = 0;
         for stage in &mut self.stages {
             match stage {
                 Stage::Apply(formula, slot) => {
-                    let value = formula.evaluate(&row, self.held.left(), pace).await?;
+                    let value = formula.evaluate(row, self.held.left(), pace).await?;
                     computed_bytes += value.memory();
                     self.held.allow(computed_bytes)?;
                     row.resize_with(row.len().max(*slot + 1), Default::default);
                     row[*slot] = value;
                 }
                 Stage::Filter(formula) => {
-                    let value = formula.evaluate(&row, self.held.left(), pace).await?;
+                    let value = formula.evaluate(row, self.held.left(), pace).await?;
                     if value.truth() != Some(true) {
                         self.total = self.total.saturating_sub(1);
                         return Ok(());
                     }
                 }
-                Stage::Group(groups) => return groups.add(&row, &mut self.held, pace).await,
+                Stage::Group(groups) => return groups.add(row, &mut self.held, pace).await,
                 Stage::Sort(order, first) => {
-                    let bytes = memory_of(&row);
+                    let bytes = memory_of(row);
                     spend(pace, LOOKUP + order.len(), bytes).await;
-                    return first.offer(sort_key(order, &row), row, bytes, &mut self.held);
+                    return first.offer(
+                        sort_key(order, row),
+                        mem::take(row),
+                        bytes,
+                        &mut self.held,
+                    );
                 }
                 Stage::Limit {
                     skip: skip @ 1.., ..
@@ -183,8 +188,8 @@ impl<'a> Pipeline<'a> {
         if self.rows.len() >= self.results_max {
             return Ok(());
         }
-        self.held.add(memory_of(&row))?;
-        self.rows.push_back(row);
+        self.held.add(memory_of(row))?;
+        self.rows.push_back(mem::take(row));
         Ok(())
     }
 
@@ -194,15 +199,15 @@ impl<'a> Pipeline<'a> {
             Some(Stage::Group(groups)) => {
                 let mut rows = groups.finish(&mut self.held);
                 self.total = rows.len();
-                while let Some(row) = rows.next(pace).await {
-                    self.pass(row, pace).await?;
+                while let Some(mut row) = rows.next(pace).await {
+                    self.pass(&mut row, pace).await?;
                 }
             }
             Some(Stage::Sort(_, first)) => {
-                for ranked in first.into_sorted(pace).await {
+                for mut ranked in first.into_sorted(pace).await {
                     self.held.remove(ranked.bytes);
                     pace.spend(2 + ranked.item.len()).await;
-                    self.pass(ranked.item, pace).await?;
+                    self.pass(&mut ranked.item, pace).await?;
                 }
             }
             _ => {}
@@ -249,8 +254,8 @@ impl<'a> Pipeline<'a> {
             return groups.read(part, &mut self.held, pace).await;
         }
         while !part.is_at_end() {
-            let row = part.row(self.plan.origins.len(), pace).await?;
-            self.pass(row, pace).await?;
+            let mut row = part.row(self.plan.origins.len(), pace).await?;
+            self.pass(&mut row, pace).await?;
         }
         Ok(())
     }

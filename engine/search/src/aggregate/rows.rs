@@ -3,10 +3,11 @@
 use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
+use core::hint::black_box;
 
 use reprise_json::View as Json;
 use reprise_keyspace::data::allowance::Allowance;
-use reprise_keyspace::data::error::CommandError;
+use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
 use reprise_keyspace::module::query::Finder;
 use reprise_keyspace::store::Object;
@@ -141,12 +142,13 @@ impl<'a, D: Iterator<Item = DocumentId>> Rows<'a, D> {
         }
     }
 
-    /// The row of the next document, which must exist.
-    pub(crate) async fn next(
+    /// Overwrites a row with that of the next document, which must exist.
+    pub(crate) async fn fill(
         &mut self,
+        row: &mut Row,
         allowance: &Allowance,
         pace: &mut Pace,
-    ) -> Result<Row, CommandError> {
+    ) -> Outcome {
         if self.batch.is_empty() {
             self.fetch(pace).await;
         }
@@ -154,10 +156,9 @@ impl<'a, D: Iterator<Item = DocumentId>> Rows<'a, D> {
         let source = object
             .as_ref()
             .and_then(|it| Source::of(it, self.view.due_before));
-        let (mut row, mut held) = (
-            Row::with_capacity(self.origins.len()),
-            Held::within(allowance),
-        );
+        let mut held = Held::within(allowance);
+        row.clear();
+        row.reserve_exact(self.origins.len());
         for origin in self.origins {
             let value = match (origin, source) {
                 (Origin::Field(locator), Some(source)) => field(source, locator, pace).await?,
@@ -182,7 +183,7 @@ impl<'a, D: Iterator<Item = DocumentId>> Rows<'a, D> {
         if let Some(object) = object {
             pace.free(object).await;
         }
-        Ok(row)
+        Ok(())
     }
 
     async fn fetch(&mut self, pace: &mut Pace) {
@@ -190,6 +191,14 @@ impl<'a, D: Iterator<Item = DocumentId>> Rows<'a, D> {
         self.batch
             .extend(documents.map(|document| (document, None)));
         self.batch.reverse();
+        // In this short loop the waits for the documents' memory overlap.
+        for origin in self.origins {
+            if let Origin::Indexed(field) = origin {
+                for (document, _) in &self.batch {
+                    black_box(self.view.index.sort_value(*document, *field, 0));
+                }
+            }
+        }
         if self.origins.iter().any(Origin::needs_key) {
             let keys = Vec::from_iter(
                 self.batch

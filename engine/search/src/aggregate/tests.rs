@@ -72,7 +72,11 @@ fn run(
             for (key, document) in documents.iter().enumerate().rev().filter(|it| is_own(it.0)) {
                 match pipeline.wanted() {
                     0 => pipeline.count(1),
-                    _ => pipeline.add(row_of(&plan, key, document), pace).await?,
+                    _ => {
+                        pipeline
+                            .add(&mut row_of(&plan, key, document), pace)
+                            .await?
+                    }
                 }
             }
             Ok::<_, CommandError>(())
@@ -245,7 +249,8 @@ fn the_items_of_a_long_list_are_reduced_in_steps() {
     .map(str::as_bytes);
     let Aggregation { plan, settings, .. } = parse(b"*", &words).unwrap();
     let (mut pipeline, pace) = (Pipeline::new(&plan, settings), &mut Pace::new(1000));
-    let mut work = core::pin::pin!(pipeline.add([items].into(), pace));
+    let mut row = [items].into();
+    let mut work = core::pin::pin!(pipeline.add(&mut row, pace));
     assert!(
         core::iter::repeat_with(|| step(work.as_mut()))
             .take_while(Option::is_none)
