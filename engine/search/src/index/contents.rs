@@ -17,7 +17,7 @@ use super::numbers::Numbers;
 use super::slots::Slots;
 use super::terms::{self, Text};
 use crate::schema::{Definition, FieldKind};
-use crate::text::{DERIVED, Language};
+use crate::text::Language;
 
 /// Lengths are summed as integers, in such fractions, so that the sum does not depend on the order of the writes.
 const LENGTH_UNIT: f64 = 1.0 / 65536.0;
@@ -155,13 +155,6 @@ impl Contents {
             FieldIndex::Numbers(numbers) => Some(numbers),
             _ => None,
         }
-    }
-
-    /// The words of all TEXT fields in order, each with the number of its documents.
-    pub(crate) fn words(&self) -> impl Iterator<Item = (&[u8], usize)> {
-        (self.text.iter_from(b""))
-            .take_while(|(word, _)| word.first() != Some(&DERIVED))
-            .map(|(word, id)| (word, self.text.term(id).postings.len()))
     }
 
     /// Whether the index has the values by which a field is sorted. Otherwise they have to be read from the keys.

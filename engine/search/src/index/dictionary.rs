@@ -8,7 +8,7 @@ use reprise_value::size_class::size_class;
 use super::DocumentId;
 use super::postings::{Posting, Postings};
 use super::slots::Slots;
-use crate::text::Word;
+use crate::text::{DERIVED, Pattern, Word};
 
 /// The number of a term in its dictionary, for as long as a document has it.
 pub(crate) type TermId = u32;
@@ -61,6 +61,28 @@ impl Dictionary {
         first: &[u8],
     ) -> impl Iterator<Item = (&[u8], TermId)> + use<'_> {
         (self.numbers.iter_from(&Word::from(first))).map(|(word, id)| (&word[..], *id))
+    }
+
+    /// Looks for the words that match a pattern. Each look gives its units of work, and its word if that matches.
+    pub(crate) fn matching<'a>(
+        &'a self,
+        pattern: &Pattern,
+        is_of_tags: bool,
+    ) -> impl Iterator<Item = (usize, Option<(&'a [u8], TermId)>)> {
+        let (prefix, is_exact) = (pattern.prefix(), matches!(pattern, Pattern::Exact(_)));
+        let mut words = self.iter_from(prefix);
+        let looks = core::iter::from_fn(move || {
+            let is_word = |word: &[u8]| is_of_tags || word.first() != Some(&DERIVED);
+            let (word, id) =
+                (words.next()).filter(|it| it.0.starts_with(prefix) && is_word(it.0))?;
+            let units = 2 + pattern.text().len() * word.len() / 16;
+            let Some(next) = pattern.leap(word) else {
+                return Some((units, pattern.matches(word).then_some((word, id))));
+            };
+            words = self.iter_from(&next);
+            Some((units + LOOKUP, None))
+        });
+        looks.take(if is_exact { 1 } else { usize::MAX })
     }
 
     /// The number of a term, which is added if it is new. Then it has to get a posting.

@@ -11,7 +11,7 @@ use super::boxed;
 use super::tree::{Kind, Node, Proximity, Query};
 use crate::index::{Contents, Dictionary, Postings, TermId, sound_term, stem_term};
 use crate::schema::TextFields;
-use crate::text::{DERIVED, Language, Pattern};
+use crate::text::{Language, Pattern};
 
 /// The most terms that all patterns and synonyms of a query may stand for.
 const EXPANDED_MAX: usize = 1 << 20;
@@ -253,29 +253,14 @@ impl<'a> Planner<'a> {
     ) -> Result<(), CommandError> {
         let tags = tag_field.and_then(|field| self.index.tags(field));
         let dictionary = tags.unwrap_or(&self.index.text);
-        let is_exact = matches!(pattern, Pattern::Exact(_));
         pace.spend(LOOKUP).await;
-        let prefix = pattern.prefix();
-        let mut words = dictionary.iter_from(prefix);
-        while let Some((word, id)) = words.next().filter(|it| it.0.starts_with(prefix)) {
-            if tags.is_none() && word.first() == Some(&DERIVED) {
-                break;
-            }
-            if let Some(next) = pattern.leap(word) {
-                words = dictionary.iter_from(&next);
-                pace.spend(LOOKUP).await;
-            } else if pattern.matches(word) {
+        for (units, found) in dictionary.matching(pattern, tags.is_some()) {
+            if let Some((word, id)) = found {
                 self.count_term()?;
-                plans.push(Plan::of_list(
-                    word,
-                    list_of(dictionary, id, fields),
-                    tag_field,
-                ));
+                let list = list_of(dictionary, id, fields);
+                plans.push(Plan::of_list(word, list, tag_field));
             }
-            if is_exact {
-                break;
-            }
-            pace.spend(2 + pattern.text().len() * word.len() / 16).await;
+            pace.spend(units).await;
         }
         Ok(())
     }

@@ -195,8 +195,10 @@ impl Check {
                 self.found.add(at, word, documents)?;
                 continue;
             }
-            for (other, _) in view.index.words() {
-                if is_near(word, other, self.distance, pace).await
+            let near = Pattern::Fuzzy(word.clone(), self.distance as u8);
+            for (units, found) in view.index.text.matching(&near, false) {
+                pace.spend(units).await;
+                if let Some((other, _)) = found.filter(|it| !it.0.is_empty())
                     && let documents @ 1.. = count(verbatim(other), pace).await?
                 {
                     self.found.add(at, other, documents)?;
