@@ -1,7 +1,8 @@
 //! The writes that an index has not got yet. Its queries wait until there are none.
 //!
 //! A large key is indexed in steps. Meanwhile the index takes no other write, so the names of all keys that change are noted
-//! here. Their values are read when their turn comes.
+//! here. Their values are read when their turn comes. If writers bring large keys faster than that, they index them themselves:
+//! the memory of the index must not come long after the writes were accepted.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
@@ -13,8 +14,14 @@ use reprise_keyspace::data::pace::{LOOKUP, step};
 use reprise_keyspace::store::{Hasher, Object, Table};
 
 use super::{NAME_BYTES, Name};
-use crate::index::{Contents, SearchIndex, Written};
+use crate::index::{AT_ONCE_BYTES_MAX, Contents, SearchIndex, Written};
 use crate::source::Source;
+
+/// A key with more bytes to index is large. This many take about a millisecond, or ten if all words are new.
+const SMALL_BYTES_MAX: usize = 16 << 10;
+
+/// Writers have to help once values of this many bytes have been put off.
+const PUT_OFF_BYTES_MAX: usize = 8 << 20;
 
 type LargeWrite = Pin<Box<dyn Future<Output = Written>>>;
 
@@ -22,6 +29,8 @@ type LargeWrite = Pin<Box<dyn Future<Output = Written>>>;
 pub(super) struct Backlog {
     keys: BTreeSet<Name>,
     key_bytes: usize,
+    /// The sizes of the values that were put off since it was last empty, each up to [`AT_ONCE_BYTES_MAX`].
+    put_off_bytes: usize,
     running: Option<(Name, LargeWrite)>,
     /// What large writes have replaced.
     replaced: Vec<Rc<Contents>>,
@@ -50,11 +59,19 @@ impl Backlog {
         value: Option<&Object>,
         deadline: Option<u64>,
     ) -> usize {
-        let units = (self.running.is_none()).then(|| index.write_small(key, value, deadline));
-        units.flatten().unwrap_or_else(|| {
+        let write = || index.write_at_once(key, value, deadline, self.at_once_bytes());
+        (self.running.is_none().then(write).flatten()).unwrap_or_else(|| {
+            self.put_off_bytes += value.map_or(0, Object::memory).min(AT_ONCE_BYTES_MAX);
             self.add(key.into());
             LOOKUP
         })
+    }
+
+    fn at_once_bytes(&self) -> usize {
+        match self.put_off_bytes {
+            ..PUT_OFF_BYTES_MAX => SMALL_BYTES_MAX,
+            _ => AT_ONCE_BYTES_MAX,
+        }
     }
 
     pub(super) fn set_deadline(
@@ -104,7 +121,9 @@ impl Backlog {
             let value = entry
                 .and_then(|it| it.read_collection(|it| Source::is_one(it).then(|| it.clone()))?);
             let deadline = entry.and_then(|it| it.deadline());
-            if let Some(units) = index.write_small(&key, value.as_ref(), deadline) {
+            if let Some(units) =
+                index.write_at_once(&key, value.as_ref(), deadline, self.at_once_bytes())
+            {
                 spent += units;
                 continue;
             }
@@ -118,8 +137,9 @@ impl Backlog {
             self.replaced.push(index.finish(key, written));
             self.running = None;
         }
-        self.writes_left
-            .take_if(|_| self.keys.is_empty() && self.running.is_none());
+        if self.is_empty() {
+            (self.writes_left, self.put_off_bytes) = (None, 0);
+        }
     }
 
     /// Frees about `budget` blocks of what was replaced; returns whether none is left.

@@ -35,7 +35,7 @@ pub(crate) use extract::position;
 
 pub(crate) use postings::{Posting, Postings, gallop};
 pub(crate) use terms::{sort_text, sound_term, stem_term};
-pub(crate) use write::{Failures, Written};
+pub(crate) use write::{AT_ONCE_BYTES_MAX, Failures, Written};
 
 use crate::schema::{Definition, FieldKind};
 

@@ -18,8 +18,8 @@ use super::{Contents, DocumentId, SearchIndex};
 use crate::source::Source;
 use crate::vector::Vectors;
 
-/// A document with more bytes than this is large. That bounds how long a write lets others wait.
-const SMALL_BYTES_MAX: usize = 1 << 20;
+/// A document with more bytes than this is not gone through at once, unless nobody could go on meanwhile.
+pub(crate) const AT_ONCE_BYTES_MAX: usize = 1 << 20;
 
 /// The writes whose keys were left out because a value did not fit its field.
 #[derive(Clone, Debug, Default)]
@@ -59,17 +59,8 @@ impl SearchIndex {
         self.write_at_once(key, value, deadline, usize::MAX);
     }
 
-    /// Like `write`, unless the key is or was large. Returns about the units of work that it took.
-    pub(crate) fn write_small(
-        &mut self,
-        key: &[u8],
-        value: Option<&Object>,
-        deadline: Option<u64>,
-    ) -> Option<usize> {
-        self.write_at_once(key, value, deadline, SMALL_BYTES_MAX)
-    }
-
-    fn write_at_once(
+    /// Like `write`, unless the key has or had more than `bytes_max` bytes to index. Returns about the units of work that it took.
+    pub(crate) fn write_at_once(
         &mut self,
         key: &[u8],
         value: Option<&Object>,
@@ -139,7 +130,7 @@ impl SearchIndex {
 
 impl Contents {
     pub(super) fn is_large(&self, id: DocumentId) -> bool {
-        self.document(id).memory() > SMALL_BYTES_MAX
+        self.document(id).memory() > AT_ONCE_BYTES_MAX
     }
 
     fn units_of(&self, id: DocumentId) -> usize {

@@ -347,7 +347,10 @@ fn a_large_key_is_indexed_in_steps_while_the_index_stays_as_it_was() {
     let mut index = index_of(SCHEMA, &["a|w1"]);
     let text = String::from_iter((0..9000).map(|n| format!("w{} {} ", n % 3000, ".".repeat(120))));
     let object = hash(&[[b"a", text.as_bytes()], [b"v", b"ab"]]);
-    assert_eq!(index.write_small(b"1", Some(&object), None), None);
+    assert_eq!(
+        index.write_at_once(b"1", Some(&object), None, 1 << 20),
+        None
+    );
     let mut work =
         core::pin::pin!(index.write_large((b"1"[..].into(), Some(object.clone()), None), 4000));
     let (steps, written) = (0..).find_map(|n| Some((n, step(work.as_mut())?))).unwrap();

@@ -224,6 +224,28 @@ fn a_large_key_is_indexed_in_steps_and_only_queries_wait() {
 }
 
 #[test]
+fn a_long_text_is_put_off_and_found() {
+    let node = &mut server("");
+    talk(node, "FT.CREATE i SCHEMA t TEXT");
+    node.hold = true;
+    let text = format!("word{} ", ".".repeat(995)).repeat(900);
+    let writes = String::from_iter((0..12).map(|n| {
+        let (key, len) = (format!("k{n:02}"), text.len());
+        format!("*4\r\n$4\r\nHSET\r\n$3\r\n{key}\r\n$1\r\nt\r\n${len}\r\n{text}\r\n")
+    }));
+    node.join(1);
+    node.feed(1, &writes.as_bytes()[..writes.len() / 12], 0);
+    talk(
+        node,
+        "FT.INFO i => … num_docs 0 \nFT.INFO i => … indexing 1 ",
+    );
+    node.feed(1, &writes.as_bytes()[writes.len() / 12..], 0);
+    node.hold = false;
+    node.settle();
+    talk(node, "FT.SEARCH i word LIMIT 0 0 => 12");
+}
+
+#[test]
 fn keys_are_deleted_in_steps_and_only_by_who_may() {
     let node = &mut filled("long-command-step 1000\nappendonly yes", 500);
     talk(
