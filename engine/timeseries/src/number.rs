@@ -62,6 +62,8 @@ impl ValueText {
             text.push(b"Infinity");
         } else if size < DENSE && size as i64 as f64 == size {
             text.push(&ItoaBuffer::new(size as i64));
+        } else if (1.0..DENSE).contains(&size) {
+            text.push(ryu::Buffer::new().format_finite(size).as_bytes());
         } else {
             let sign_len = text.len;
             if (1.0..1e17).contains(&size) {
