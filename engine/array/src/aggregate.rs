@@ -2,6 +2,7 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::cmp::Ordering;
 
 use reprise_base::resp::Output;
 use reprise_keyspace::data::context::Data;
@@ -18,10 +19,62 @@ const PARSED: usize = 10;
 
 /// An operation, with its result so far.
 enum Operation {
-    Arithmetic(fn(LongDouble, LongDouble) -> LongDouble, Option<LongDouble>),
+    Sum(Option<Number>),
+    /// Keeps the first of the numbers to which no other compares like this.
+    Extreme(Ordering, Option<Number>),
     Bitwise(fn(i64, i64) -> i64, Option<i64>),
     /// Counts all elements, or those that have this value.
     Count(Option<Box<[u8]>>, i64),
+}
+
+/// A `long double`. It has every integer of 64 bits exactly, so those are computed with as they are.
+#[derive(Clone, Copy)]
+enum Number {
+    Integer(i64),
+    Other(LongDouble),
+}
+
+impl Number {
+    #[inline]
+    fn parse(value: &[u8]) -> Option<Number> {
+        let other =
+            || (as_float(value).map(LongDouble::from_f64)).or_else(|| LongDouble::parse(value));
+        (parse_i64(value).map(Number::Integer)).or_else(|| other().map(Number::Other))
+    }
+
+    fn long_double(self) -> LongDouble {
+        match self {
+            Number::Integer(integer) => integer.into(),
+            Number::Other(number) => number,
+        }
+    }
+
+    #[inline]
+    fn plus(self, other: Number) -> Number {
+        if let (Number::Integer(a), Number::Integer(b)) = (self, other)
+            && let Some(sum) = a.checked_add(b)
+        {
+            return Number::Integer(sum);
+        }
+        Number::Other(self.long_double() + other.long_double())
+    }
+
+    #[inline]
+    fn compare(self, other: Number) -> Option<Ordering> {
+        match (self, other) {
+            (Number::Integer(a), Number::Integer(b)) => Some(a.cmp(&b)),
+            _ => self.long_double().partial_cmp(&other.long_double()),
+        }
+    }
+
+    /// Rounds towards zero; `None` outside the range.
+    #[inline]
+    fn integer_part(self) -> Option<i64> {
+        match self {
+            Number::Integer(integer) => Some(integer),
+            Number::Other(number) => integer_part(number),
+        }
+    }
 }
 
 /// `AROP key start end SUM|MIN|MAX|AND|OR|XOR|MATCH value|USED`.
@@ -43,9 +96,9 @@ pub(crate) fn arop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 impl Operation {
     fn parse(name: &[u8], rest: &[&[u8]]) -> Result<Operation, CommandError> {
         let operation = match (&name.to_ascii_lowercase()[..], rest) {
-            (b"sum", _) => Operation::Arithmetic(|a, b| a + b, None),
-            (b"min", _) => Operation::Arithmetic(|a, b| if b < a { b } else { a }, None),
-            (b"max", _) => Operation::Arithmetic(|a, b| if b > a { b } else { a }, None),
+            (b"sum", _) => Operation::Sum(None),
+            (b"min", _) => Operation::Extreme(Ordering::Less, None),
+            (b"max", _) => Operation::Extreme(Ordering::Greater, None),
             (b"and", _) => Operation::Bitwise(|a, b| a & b, None),
             (b"or", _) => Operation::Bitwise(|a, b| a | b, None),
             (b"xor", _) => Operation::Bitwise(|a, b| a ^ b, None),
@@ -62,14 +115,25 @@ impl Operation {
         }
     }
 
+    #[inline]
     fn add(&mut self, value: &[u8]) {
-        fn fold<T>(result: &mut Option<T>, next: Option<T>, combine: fn(T, T) -> T) {
-            *result = result.take().into_iter().chain(next).reduce(combine);
+        #[inline]
+        fn fold<T: Copy>(result: &mut Option<T>, next: Option<T>, combine: impl Fn(T, T) -> T) {
+            if let Some(next) = next {
+                *result = Some(result.map_or(next, |result| combine(result, next)));
+            }
         }
         match self {
-            Operation::Arithmetic(combine, result) => fold(result, number(value), *combine),
+            Operation::Sum(result) => fold(result, Number::parse(value), Number::plus),
+            Operation::Extreme(order, result) => fold(result, Number::parse(value), |a, b| {
+                if b.compare(a) == Some(*order) { b } else { a }
+            }),
             Operation::Bitwise(combine, result) => {
-                fold(result, number(value).and_then(integer_part), *combine);
+                fold(
+                    result,
+                    Number::parse(value).and_then(Number::integer_part),
+                    *combine,
+                );
             }
             Operation::Count(wanted, count) => {
                 *count += i64::from(wanted.as_deref().is_none_or(|wanted| wanted == value));
@@ -79,24 +143,19 @@ impl Operation {
 
     fn reply(self, out: &mut Output) {
         match self {
-            Operation::Arithmetic(_, Some(number)) => {
+            Operation::Sum(Some(number)) | Operation::Extreme(_, Some(number)) => {
                 let mut text = Vec::new();
-                number.write_significant(&mut text);
+                number.long_double().write_significant(&mut text);
                 out.bulk(&text);
             }
             Operation::Bitwise(_, Some(integer)) | Operation::Count(_, integer) => out.int(integer),
-            Operation::Arithmetic(_, None) | Operation::Bitwise(_, None) => out.null(),
+            Operation::Sum(None) | Operation::Extreme(_, None) | Operation::Bitwise(_, None) => {
+                out.null()
+            }
         }
     }
 }
 
-fn number(value: &[u8]) -> Option<LongDouble> {
-    (parse_i64(value).map(LongDouble::from))
-        .or_else(|| as_float(value).map(LongDouble::from_f64))
-        .or_else(|| LongDouble::parse(value))
-}
-
-/// Rounds towards zero; `None` outside the range.
 fn integer_part(number: LongDouble) -> Option<i64> {
     let range = LongDouble::from(i64::MIN)..=LongDouble::from(i64::MAX);
     match number {

@@ -51,14 +51,13 @@ impl Array {
     }
 
     /// The elements in a span, in its direction.
-    pub(crate) fn elements(
-        &self,
-        Span { start, end }: Span,
-    ) -> Box<dyn Iterator<Item = Element<'_>> + '_> {
-        match start <= end {
-            true => Box::new(self.tree.upwards(start).take_while(move |it| it.0 <= end)),
-            false => Box::new(self.tree.downwards(start).take_while(move |it| it.0 >= end)),
-        }
+    pub(crate) fn elements(&self, Span { start, end }: Span) -> impl Iterator<Item = Element<'_>> {
+        let mut upwards = (start <= end).then(|| self.tree.upwards(start));
+        let mut downwards = (start > end).then(|| self.tree.downwards(start));
+        core::iter::from_fn(move || match &mut upwards {
+            Some(upwards) => upwards.next().filter(|it| it.0 <= end),
+            None => downwards.as_mut()?.next().filter(|it| it.0 >= end),
+        })
     }
 
     /// The `count` indexes up to `newest`, the oldest first, as a ring has them: before 0 comes the highest index.

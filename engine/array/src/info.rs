@@ -6,6 +6,7 @@ use reprise_keyspace::data::collection::read;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
+use reprise_keyspace::store::Collection;
 
 use crate::array::{Array, INDEX_MAX};
 use crate::read::{Work, reply};
@@ -44,7 +45,9 @@ pub(crate) fn arinfo(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         sparse_max: d.config.array_sparse_kmax.into(),
         ..Layout::default()
     };
-    let work = Work::of(u64::MAX, LOOKUP);
+    let array = d.keyspace.store.object(d.db, d.first_key(args[1]));
+    let slices = (array.and_then(Array::of)).map_or(0, |it| it.end().div_ceil(layout.slice_size));
+    let work = Work::of(slices, 2 * LOOKUP);
     reply(d, args[1], work, async move |array, out, pace| {
         layout.measure(array, is_full, pace).await;
         layout.reply(array, is_full, out);
@@ -53,20 +56,17 @@ pub(crate) fn arinfo(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 impl Layout {
     async fn measure(&mut self, array: &Array, is_full: bool, pace: &mut Pace) {
-        let (mut from, mut block) = (0, None);
+        let (mut from, mut block, mut before) = (0, None, 0);
         while let Some((start, _)) = array.tree.upwards(from).next() {
             let slice = start / self.slice_size;
             from = (slice * self.slice_size).saturating_add(self.slice_size);
             self.slices += 1;
             self.blocks += u64::from(block.replace(slice / BLOCK_SLICES) != block);
-            pace.spend(LOOKUP).await;
+            pace.spend(2 * LOOKUP).await;
             if is_full {
-                let (mut count, mut last) = (0, start);
-                for (index, _) in array.tree.upwards(start).take_while(|it| it.0 < from) {
-                    (count, last) = (count + 1, index);
-                    pace.spend(1).await;
-                }
-                self.add_slice(count, last - start + 1);
+                let (below, last) = array.tree.below(from);
+                self.add_slice((below - before) as u64, last.unwrap_or(start) - start + 1);
+                before = below;
             }
         }
     }

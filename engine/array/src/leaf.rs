@@ -33,13 +33,24 @@ impl<'a> Elements<'a> {
         }
     }
 
-    /// Skips the elements before `index`.
-    pub(crate) fn from(mut self, index: u64) -> Elements<'a> {
-        let mut ahead = self.clone();
+    /// Skips the elements before `index`; returns how many.
+    #[inline]
+    pub(crate) fn skip_to(&mut self, index: u64) -> usize {
+        let (mut ahead, mut count) = (self.clone(), 0);
         while ahead.next().is_some_and(|(at, _)| at < index) {
-            self = ahead.clone();
+            (*self, count) = (ahead.clone(), count + 1);
         }
-        self
+        count
+    }
+
+    /// The index of the last element that was read or skipped.
+    pub(crate) fn previous(&self) -> Option<u64> {
+        self.after.checked_sub(1)
+    }
+
+    /// The bytes of the elements that are left.
+    pub(crate) fn bytes_left(&self) -> usize {
+        self.rest.len()
     }
 }
 
@@ -69,6 +80,7 @@ pub(crate) struct Packer {
 
 impl Packer {
     /// Adds an element behind all others.
+    #[inline]
     pub(crate) fn push(&mut self, (index, value): Element<'_>) {
         let holes = index - self.after;
         let head = (value.len() as u64) << 1 | u64::from(holes > 0);
@@ -81,19 +93,19 @@ impl Packer {
     }
 }
 
-/// The bytes of `leaf` with `element` between those before `behind` and those from `rest` on.
-pub(crate) fn spliced(
+/// The bytes of `leaf` with `elements` between those before `behind` and those from `rest` on.
+pub(crate) fn spliced<'a>(
     leaf: &[u8],
     behind: &Elements<'_>,
-    element: Element<'_>,
+    elements: impl Iterator<Item = Element<'a>>,
     mut rest: Elements<'_>,
 ) -> Vec<u8> {
     let mut packer = Packer {
-        bytes: Vec::with_capacity(leaf.len() + HEADER_MAX + element.1.len()),
+        bytes: Vec::with_capacity(leaf.len() + 8 * HEADER_MAX),
         after: behind.after,
     };
     (packer.bytes).extend_from_slice(&leaf[..leaf.len() - behind.rest.len()]);
-    packer.push(element);
+    elements.for_each(|element| packer.push(element));
     if let Some(next) = rest.next() {
         packer.push(next);
     }

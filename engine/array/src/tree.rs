@@ -4,7 +4,7 @@
 use alloc::rc::Rc;
 use alloc::vec;
 use alloc::vec::Vec;
-use core::iter::{once, successors};
+use core::iter::{empty, from_fn, once, successors};
 use core::mem::take;
 
 use reprise_base::data_type::Mover;
@@ -23,8 +23,9 @@ const RC_BYTES: usize = 16;
 /// A node with the sums of all below it. Only a root is empty.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Tree {
-    /// The lowest index.
+    /// The lowest index, and the highest.
     first: u64,
+    last: u64,
     /// Elements.
     pub count: usize,
     /// Heap memory.
@@ -59,8 +60,31 @@ impl Tree {
 
     /// The elements from `index` upwards.
     pub(crate) fn upwards(&self, index: u64) -> impl Iterator<Item = Element<'_>> {
-        let leaves = successors(Some(self.find(index)), |it| Some(self.find(it.next?)));
-        leaves.flat_map(move |it| Elements::of(it.leaf).from(index))
+        let found = self.find(index);
+        let (mut elements, mut next) = (Elements::of(found.leaf), found.next);
+        elements.skip_to(index);
+        from_fn(move || {
+            elements.next().or_else(|| {
+                let found = self.find(next?);
+                (elements, next) = (Elements::of(found.leaf), found.next);
+                elements.next()
+            })
+        })
+    }
+
+    /// The number of elements below `index`, and the index of the last of them.
+    pub(crate) fn below(&self, index: u64) -> (usize, Option<u64>) {
+        let (mut tree, mut count) = (self, 0);
+        while let Node::Branch(children) = &tree.node {
+            let at = position(children, index.saturating_sub(1));
+            count += children[..at].iter().map(|it| it.count).sum::<usize>();
+            tree = &children[at];
+        }
+        if tree.last < index {
+            return (count + tree.count, tree.last());
+        }
+        let mut elements = Elements::of(tree.leaf_bytes());
+        (count + elements.skip_to(index), elements.previous())
     }
 
     /// The elements from `index` downwards.
@@ -75,12 +99,31 @@ impl Tree {
 
     /// The highest index.
     pub(crate) fn last(&self) -> Option<u64> {
-        Some(Elements::of(self.find(u64::MAX).leaf).last()?.0)
+        (self.count > 0).then_some(self.last)
     }
 
     /// Sets the value at an index.
-    pub(crate) fn set(&mut self, element: Element<'_>) {
-        self.edit_root(element.0, |leaf| leaf.set_in_leaf(element));
+    pub(crate) fn set(&mut self, (index, value): Element<'_>) {
+        self.edit_root(index, |leaf| leaf.set_in_leaf(index, &[value]));
+    }
+
+    /// Sets the values at the indexes from `start` on, as many at a time as one leaf takes.
+    pub(crate) fn set_all(&mut self, mut start: u64, mut values: &[&[u8]]) {
+        while let [first, others @ ..] = values {
+            let room = (self.find(start).next).map_or(u64::MAX, |next| next - start);
+            let mut bytes = first.len();
+            let more = (others
+                .iter()
+                .take(room.min(LEAF_ELEMENTS as u64) as usize - 1))
+            .take_while(|it| {
+                bytes += 1 + it.len();
+                bytes <= LEAF_BYTES
+            });
+            let run;
+            (run, values) = values.split_at(1 + more.count());
+            self.edit_root(start, |leaf| leaf.set_in_leaf(start, run));
+            start += run.len() as u64;
+        }
     }
 
     /// Removes the elements from `low` to `high`. Whole subtrees are returned as one, for the caller to free.
@@ -144,7 +187,7 @@ impl Tree {
             Node::Leaf(leaf) => {
                 assert!(self.count == 1 || leaf.len() <= LEAF_BYTES);
                 assert!((1..=LEAF_ELEMENTS).contains(&self.count));
-                (Tree::leaf(leaf, Elements::of(leaf).count()), 1)
+                (Tree::packed(Elements::of(leaf)), 1)
             }
             Node::Branch(children) => {
                 assert!((1..=BRANCH_CHILDREN).contains(&children.len()));
@@ -154,17 +197,19 @@ impl Tree {
                 (Tree::branch(children.to_vec()), heights[0] + 1)
             }
         };
-        let sums = |it: &Tree| (it.first, it.count, it.bytes, it.nodes);
+        let sums = |it: &Tree| (it.first, it.last, it.count, it.bytes, it.nodes);
         assert_eq!(sums(self), sums(&expected));
         height
     }
 
-    fn leaf(bytes: &[u8], count: usize) -> Tree {
+    /// A leaf of `count` elements, of which `last` is the highest index.
+    fn leaf(bytes: &[u8], count: usize, last: u64) -> Tree {
         let Some((first, _)) = Elements::of(bytes).next() else {
             return Tree::default();
         };
         Tree {
             first,
+            last,
             count,
             bytes: size_class(RC_BYTES + bytes.len()),
             nodes: 1,
@@ -176,7 +221,7 @@ impl Tree {
     fn packed<'a>(elements: impl Iterator<Item = Element<'a>>) -> Tree {
         let mut packer = Packer::default();
         let count = elements.map(|element| packer.push(element)).count();
-        Tree::leaf(&packer.bytes, count)
+        Tree::leaf(&packer.bytes, count, packer.after.wrapping_sub(1))
     }
 
     fn branch(children: Vec<Tree>) -> Tree {
@@ -192,7 +237,8 @@ impl Tree {
         let Node::Branch(children) = &self.node else {
             return;
         };
-        (self.first, self.count, self.nodes) = (children[0].first, 0, 1);
+        (self.first, self.last) = (children[0].first, children[children.len() - 1].last);
+        (self.count, self.nodes) = (0, 1);
         self.bytes = size_class(RC_BYTES + size_of_val(&children[..]));
         for child in children.iter() {
             self.count += child.count;
@@ -250,42 +296,50 @@ impl Tree {
         Vec::from_iter(upper)
     }
 
-    fn set_in_leaf(&mut self, element @ (index, value): Element<'_>) -> Vec<Tree> {
-        let leaf = self.leaf_bytes();
-        if leaf.len() > LEAF_BYTES && index != self.first {
-            let mut other = Tree::packed(once(element));
-            if index < self.first {
-                core::mem::swap(self, &mut other);
+    /// Sets the values at the indexes from `start` on, which all belong into this leaf.
+    fn set_in_leaf(&mut self, start: u64, values: &[&[u8]]) -> Vec<Tree> {
+        let (leaf, last) = (self.leaf_bytes(), start + values.len() as u64 - 1);
+        let elements = (start..=last).zip(values.iter().copied());
+        if leaf.len() > LEAF_BYTES && !(start..=last).contains(&self.first) {
+            let mut leaves = filled(elements, 1);
+            if start < self.first {
+                leaves.push(take(self));
+                *self = leaves.remove(0);
             }
-            return vec![other];
+            return leaves;
         }
-        let behind = Elements::of(leaf).from(index);
-        let rest = behind.clone().from(index + 1);
-        let old = behind.clone().next().filter(|(at, _)| *at == index);
-        let count = self.count + usize::from(old.is_none());
-        let kept_bytes = leaf.len() - old.map_or(0, |(_, old)| old.len());
-        if count <= LEAF_ELEMENTS && kept_bytes + HEADER_MAX + value.len() <= LEAF_BYTES {
-            *self = Tree::leaf(&spliced(leaf, &behind, element, rest), count);
+        let mut behind = Elements::of(leaf);
+        let kept = behind.skip_to(start);
+        let mut rest = behind.clone();
+        let count = self.count + values.len() - rest.skip_to(last + 1);
+        let kept_bytes = leaf.len() - (behind.bytes_left() - rest.bytes_left());
+        let new_bytes: usize = values.iter().map(|value| 2 + value.len()).sum();
+        if count <= LEAF_ELEMENTS && kept_bytes + HEADER_MAX + new_bytes <= LEAF_BYTES {
+            *self = Tree::leaf(
+                &spliced(leaf, &behind, elements, rest),
+                count,
+                self.last.max(last),
+            );
             return Vec::new();
         }
         // Appending leaves full leaves behind.
-        let parts = if rest.clone().next().is_none() { 1 } else { 2 };
-        let before = Elements::of(leaf).take_while(|(at, _)| *at < index);
-        let (mut filling, mut leaves) = (Filling::default(), Vec::new());
-        for element in before.chain([element]).chain(rest) {
-            leaves.extend(filling.push(element, parts));
-        }
-        leaves.push(filling.take());
+        let parts = if rest.bytes_left() == 0 { 1 } else { 2 };
+        let before = Elements::of(leaf).take(kept);
+        let mut leaves = filled(before.chain(elements).chain(rest), parts);
         *self = leaves.remove(0);
         leaves
     }
 
     fn remove_into(&mut self, low: u64, high: u64, removed: &mut Vec<Tree>) {
         let Node::Branch(children) = &mut self.node else {
-            let all = Elements::of(self.leaf_bytes());
-            let kept = all.filter(|(at, _)| !(low..=high).contains(at));
-            if kept.clone().count() < self.count {
-                *self = Tree::packed(kept);
+            let mut behind = Elements::of(self.leaf_bytes());
+            behind.skip_to(low);
+            let mut rest = behind.clone();
+            let count = self.count - rest.skip_to(high.saturating_add(1));
+            let last = behind.previous().filter(|_| rest.bytes_left() == 0);
+            if count < self.count {
+                let bytes = spliced(self.leaf_bytes(), &behind, empty(), rest);
+                *self = Tree::leaf(&bytes, count, last.unwrap_or(self.last));
             }
             return;
         };
@@ -337,6 +391,15 @@ fn merge_small(mut children: Vec<Tree>) -> Vec<Tree> {
     children
 }
 
+/// Leaves of some elements, which have their maximum size divided by `parts`.
+fn filled<'a>(elements: impl Iterator<Item = Element<'a>>, parts: usize) -> Vec<Tree> {
+    let (mut filling, mut leaves) = (Filling::default(), Vec::new());
+    filling.packer.bytes.reserve(LEAF_BYTES);
+    elements.for_each(|element| leaves.extend(filling.push(element, parts)));
+    leaves.push(filling.take());
+    leaves
+}
+
 /// A leaf that is being filled.
 #[derive(Default)]
 struct Filling {
@@ -358,7 +421,11 @@ impl Filling {
     }
 
     fn take(&mut self) -> Tree {
-        let leaf = Tree::leaf(&self.packer.bytes, take(&mut self.count));
+        let leaf = Tree::leaf(
+            &self.packer.bytes,
+            take(&mut self.count),
+            self.packer.after - 1,
+        );
         self.packer.bytes.clear();
         self.packer.after = 0;
         leaf

@@ -13,8 +13,7 @@ use reprise_keyspace::store::{Collection, Key, Place};
 use reprise_value::number::parse_i64;
 
 use crate::array::{Array, Span};
-use crate::leaf::Element;
-use crate::tree::Builder;
+use crate::tree::{Builder, Tree};
 use crate::words::{self, index, unsigned};
 
 /// Units of work to move an element to its place in a resized ring.
@@ -24,9 +23,10 @@ const MOVED: usize = 3;
 pub(crate) fn arset(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (start, values) = (index(args[2])?, &args[3..]);
     let end = start.checked_add(values.len() as u64);
-    let end = end.ok_or(CommandError::fixed("ERR array index overflow"))?;
-    let elements = (start..end).zip(values.iter().copied());
-    set(d, args[1], "arset", elements, values.len())
+    end.ok_or(CommandError::fixed("ERR array index overflow"))?;
+    set(d, args[1], "arset", values.len(), |tree| {
+        tree.set_all(start, values)
+    })
 }
 
 /// `ARMSET key index value [index value ...]`.
@@ -36,22 +36,24 @@ pub(crate) fn armset(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     let elements = pairs.iter().map(|[at, value]| Ok((index(at)?, *value)));
     let elements: Vec<_> = elements.collect::<Result<_, CommandError>>()?;
-    set(d, args[1], "armset", elements.into_iter(), pairs.len())
+    set(d, args[1], "armset", pairs.len(), |tree| {
+        elements.into_iter().for_each(|element| tree.set(element));
+    })
 }
 
-/// Sets `count` elements, and replies how many of them are new.
-fn set<'a>(
+/// Has `change` set `count` elements, and replies how many of them are new.
+fn set(
     d: &mut Data<'_>,
     key: &[u8],
     event: &'static str,
-    elements: impl Iterator<Item = Element<'a>>,
     count: usize,
+    change: impl FnOnce(&mut Tree),
 ) -> Outcome {
     let key = d.first_key(key);
     let found = find::<Array>(d, key)?;
     let added = edit(d, key, found, |Array { tree, .. }| {
         let before = tree.count;
-        elements.for_each(|element| tree.set(element));
+        change(tree);
         tree.count - before
     });
     d.count_as(count);
@@ -68,7 +70,7 @@ pub(crate) fn arinsert(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let end = start.checked_add(values.len() as u64);
     let end = end.ok_or(CommandError::fixed("ERR insert index overflow"))?;
     edit(d, key, found, |Array { tree, cursor }| {
-        ((start..end).zip(values)).for_each(|(index, value)| tree.set((index, value)));
+        tree.set_all(start, values);
         *cursor = end;
     });
     d.count_as(values.len());

@@ -37,10 +37,12 @@ proptest! {
             match change {
                 Change::Set(at, count, step, len) => {
                     let indexes = (0..count).map_while(|n| at.checked_add_signed(n as i64 * step));
-                    for index in indexes.filter(|&index| index < u64::MAX) {
-                        tree.set((index, &vec![round as u8; len]));
-                        model.insert(index, vec![round as u8; len]);
+                    let (indexes, value) = (Vec::from_iter(indexes.filter(|&it| it < u64::MAX)), vec![round as u8; len]);
+                    match step {
+                        1 => tree.set_all(at, &vec![&value[..]; indexes.len()]),
+                        _ => indexes.iter().for_each(|index| tree.set((*index, &value))),
                     }
+                    model.extend(indexes.into_iter().map(|index| (index, value.clone())));
                 }
                 Change::Remove(low, high) => {
                     tree.remove(low, high);
@@ -50,6 +52,7 @@ proptest! {
             tree.invariants();
             prop_assert!(owned(clone.upwards(0)) == before);
             prop_assert_eq!((tree.count, tree.last()), (model.len(), model.keys().last().copied()));
+            prop_assert_eq!(tree.below(from), (model.range(..from).count(), model.range(..from).last().map(|it| *it.0)));
             prop_assert_eq!(tree.get(from), model.get(&from).map(Vec::as_slice));
         }
         let range = |range| model.range(range).map(|(at, value): (&u64, &Vec<u8>)| (*at, &value[..]));
