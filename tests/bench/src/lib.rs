@@ -17,6 +17,7 @@ mod limit;
 mod load;
 mod machine;
 mod memory;
+mod page;
 mod replication;
 mod report;
 mod server;
@@ -79,6 +80,8 @@ enum Measurement {
     Steady(steady::Options),
     /// How long other clients wait during one long command
     Stalls(stalls::Options),
+    /// Measures the figures of a Markdown page anew, as its comments say: that is how docs/reference/performance.md is made
+    Page(page::Options),
 }
 
 /// Runs the measurement that the command line names.
@@ -99,6 +102,7 @@ pub fn run() -> ExitCode {
         Measurement::Threads(options) => threads::run(&options),
         Measurement::Steady(options) => steady::run(&options),
         Measurement::Stalls(options) => stalls::run(&options),
+        Measurement::Page(options) => page::run(&options),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,

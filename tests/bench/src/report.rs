@@ -74,7 +74,7 @@ pub(crate) fn print_beside_best(
 ) {
     let mut head = vec![what];
     head.extend(servers.iter().map(|spec| spec.name.as_str()));
-    head.push("last to best other");
+    head.push("ratio to the best");
     let rows = rows.map(|(name, figures)| cells_beside_best(name.as_ref(), &figures));
     let table = comparison::table(&head, &Vec::from_iter(rows), head.len());
     print!("\n{title}\n\n{table}");

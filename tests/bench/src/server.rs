@@ -24,6 +24,8 @@ const TICKS: f64 = 100.0;
 pub(crate) struct Spec {
     /// The server's name in tables.
     pub name: String,
+    /// The server's command line, as it was given and in words.
+    pub command: String,
     words: Vec<String>,
 }
 
@@ -50,6 +52,7 @@ impl FromStr for Spec {
         let file_name = || program.rsplit('/').next().unwrap_or(program).to_owned();
         Ok(Spec {
             name: name.unwrap_or_else(file_name),
+            command: command.into(),
             words,
         })
     }

@@ -188,5 +188,14 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         }
         table.print(title);
     }
+    let summaries = Vec::from_iter(found.iter().map(|figures| {
+        let mut waits = Vec::from_iter(figures.iter().step_by(2).flatten().copied());
+        waits.sort_by(f64::total_cmp);
+        [waits.get(waits.len() / 2).copied(), waits.last().copied()]
+    }));
+    let mut table = Table::new("longest wait in ms", &setup.servers);
+    table.row("during the median command", &summaries, 0);
+    table.row("during the worst", &summaries, 1);
+    table.print("Over all these commands");
     Ok(())
 }

@@ -258,3 +258,31 @@ fn replication_is_measured() {
     );
     assert_eq!(figures(&tables, "a failover").len(), 3, "{tables}");
 }
+
+#[test]
+fn the_figures_of_a_page_are_replaced() {
+    let path = concat!(env!("CARGO_TARGET_TMPDIR"), "/page.md");
+    let options = format!("--port {} --client-cores 0 --runs 1 --match HLEN", port());
+    let comment =
+        format!("<!-- reprise-bench every {options} PEERS SERVER; The worst/1/ratios -->");
+    std::fs::write(
+        path,
+        format!("Before.\n{comment}\nold\n<!-- end -->\nAfter.\n"),
+    )
+    .unwrap();
+    let servers = ["a", "b"].map(|name| format!("{name}={}", subject_path().display()));
+    let mut program = Command::new(env!("CARGO_BIN_EXE_reprise-bench"));
+    let output = program.args(["page", path]).args(servers).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    let page = std::fs::read_to_string(path).unwrap();
+    let (before, row) = page.split_once("|---|---|\n").expect(&page);
+    assert_eq!(
+        before,
+        format!("Before.\n{comment}\n\n| case | ratio to the best |\n")
+    );
+    assert!(
+        row.starts_with("| hash 10") && row.ends_with(" |\n\n<!-- end -->\nAfter.\n"),
+        "{page}"
+    );
+    assert_eq!(row.lines().count(), 4, "{page}");
+}
