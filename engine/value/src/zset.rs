@@ -412,10 +412,7 @@ impl ZSet {
     pub fn is_clone_of(&self, other: &ZSet) -> bool {
         match (&self.0, &other.0) {
             (Form::Tree(a), Form::Tree(b)) => a.len == b.len && a.leaves.is_clone_of(&b.leaves),
-            (Form::Pack(_), Form::Pack(_)) => {
-                let exact = |(member, score): (_, f64)| (member, score.to_bits());
-                self.iter().map(exact).eq(other.iter().map(exact))
-            }
+            (Form::Pack(_), Form::Pack(_)) => self.as_pack() == other.as_pack(),
             _ => false,
         }
     }

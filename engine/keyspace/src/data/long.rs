@@ -223,10 +223,29 @@ pub fn exceeds(units: usize, count: usize, len: usize, memory: usize) -> bool {
     count + all_bytes > units && count + count * all_bytes / len.max(1) > units
 }
 
-/// Whether it may take more than `units` to look up each element of these values.
-fn are_large(units: usize, values: &Values<'_>) -> bool {
+/// The elements that a command goes through.
+#[derive(Clone, Copy)]
+pub(crate) enum Extent {
+    /// Those of all its values.
+    All,
+    /// Those of the smallest, each of which is looked up in the others.
+    Smallest,
+}
+
+/// Whether it may take more than `units` to look up these elements.
+fn are_large(units: usize, values: &Values<'_>, extent: Extent) -> bool {
     let of = |value: &&Object| value.len() * LOOKUP + value.content_bytes() / BYTES_PER_UNIT;
-    values.iter().flatten().map(of).sum::<usize>() > units
+    let existing = values.iter().flatten();
+    let needed = match extent {
+        // (Members that have expired are left out of all sets first.)
+        Extent::Smallest if existing.clone().all(|it| it.times().is_none()) => {
+            let least = existing.clone().map(|it| it.len()).min();
+            let smallest = existing.filter(|it| Some(it.len()) == least).map(of).max();
+            smallest.unwrap_or(0).saturating_mul(values.len())
+        }
+        _ => existing.map(of).sum(),
+    };
+    needed > units
 }
 
 /// The keys' values, without the side effects of a lookup. `Err` if one is a short string.
@@ -276,9 +295,18 @@ pub fn reply(
     keys: &[&[u8]],
     write: impl AsyncFnOnce(&Values<'_>, &mut Output, &mut Pace) -> Outcome + 'static,
 ) -> Outcome {
+    reply_within(d, (keys, Extent::All), write)
+}
+
+/// Like [`reply`], for a command that may go through fewer elements.
+pub(crate) fn reply_within(
+    d: &mut Data<'_>,
+    (keys, extent): (&[&[u8]], Extent),
+    write: impl AsyncFnOnce(&Values<'_>, &mut Output, &mut Pace) -> Outcome + 'static,
+) -> Outcome {
     let units = d.read_units();
     let values = values_of(&d.keyspace.store, (d.db, d.due_before()), keys)?;
-    if !are_large(units, &values) {
+    if !are_large(units, &values, extent) {
         return at_once(write(&values, d.out, &mut Pace::endless()));
     }
     let views = Views::new(d.db, keys, &values);
@@ -390,7 +418,9 @@ pub fn build<C: Collection + 'static>(
     let is_first = is_first && !(d.keyspace.store.has_compression() && keys.iter().any(is_cold));
     let large = (is_first.then(|| values_of(&d.keyspace.store, at, keys).ok()))
         .flatten()
-        .filter(|values| are_large(units, values) && values.iter().flatten().all(|v| accepts(v)))
+        .filter(|values| {
+            are_large(units, values, Extent::All) && values.iter().flatten().all(|v| accepts(v))
+        })
         .map(|values| Views::new(d.db, keys, &values));
     if let Some(views) = large {
         let own = views.values.clone();

@@ -16,7 +16,7 @@ use super::allowance::Allowance;
 use super::collection;
 use super::context::Data;
 use super::error::{CommandError, Outcome};
-use super::long::{self, Values};
+use super::long::{self, Extent, Values};
 use super::member_expiry::{delete_all_expired, visible};
 use super::pace::{LOOKUP, Pace};
 use super::set::{BATCH, limits, reply};
@@ -70,12 +70,13 @@ pub(super) fn without_repeats<'a, 'b>(keys: &'b [&'a [u8]]) -> Cow<'b, [&'a [u8]
 /// Looks up keys, and has `write` reply from the sets there. It may stop as soon as its working memory exceeds the allowance.
 fn reply_from(
     d: &mut Data<'_>,
-    keys: &[&[u8]],
+    (keys, extent): (&[&[u8]], Extent),
     write: impl AsyncFnOnce(&Sets<'_>, &mut Allowance, &mut Output, &mut Pace) + 'static,
 ) -> Outcome {
     long::look_up(d, keys, is_set)?;
     let (mut allowance, before) = (d.allowance_to_reply(), d.due_before());
-    long::reply(d, &without_repeats(keys), async move |values, out, pace| {
+    let keys = &without_repeats(keys)[..];
+    long::reply_within(d, (keys, extent), async move |values, out, pace| {
         let visible = visible_sets(values, before, pace).await;
         write(&sets_of(&visible), &mut allowance, out, pace).await;
         match allowance.is_exceeded() {
@@ -297,7 +298,8 @@ fn store(
 
 /// `SINTER key [key …]`. <https://redis.io/commands/sinter/>
 pub fn sinter(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    reply_from(d, &args[1..], async |sets, allowance, out, pace| {
+    let keys = (&args[1..], Extent::Smallest);
+    reply_from(d, keys, async |sets, allowance, out, pace| {
         let mut members = Vec::new();
         intersect(sets, pace, |it| collect(&mut members, it, allowance)).await;
         if !allowance.is_exceeded() {
@@ -362,6 +364,7 @@ fn limited(size: usize, limit: usize) -> i64 {
 /// `SINTERCARD numkeys key [key …] [LIMIT limit]`. <https://redis.io/commands/sintercard/>
 pub fn sintercard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let Counting { keys, limit, .. } = Counting::parse(&args[1..], false)?;
+    let keys = (keys, Extent::Smallest);
     reply_from(d, keys, async move |sets, _, out, pace| {
         let mut members = 0;
         let emit = |_| {
@@ -376,6 +379,7 @@ pub fn sintercard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `SDIFFCARD numkeys key [key …] [LIMIT limit]`. <https://redis.io/commands/sdiffcard/>
 pub fn sdiffcard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let Counting { keys, limit, .. } = Counting::parse(&args[1..], false)?;
+    let keys = (keys, Extent::All);
     reply_from(d, keys, async move |sets, allowance, out, pace| {
         let mut members = 0;
         match difference(sets, allowance) {
@@ -405,6 +409,7 @@ pub fn sunioncard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         approximate,
     } = Counting::parse(&args[1..], true)?;
     let limits = limits(d.config, &d.keyspace.store);
+    let keys = (keys, Extent::All);
     reply_from(d, keys, async move |sets, allowance, out, pace| {
         let there = existing(sets);
         let all: usize = there.iter().map(|set| set.len()).sum();
@@ -473,7 +478,8 @@ pub fn sinterstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `SUNION key [key …]`. <https://redis.io/commands/sunion/>
 pub fn sunion(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let limits = limits(d.config, &d.keyspace.store);
-    reply_from(d, &args[1..], async move |sets, allowance, out, pace| {
+    let keys = (&args[1..], Extent::All);
+    reply_from(d, keys, async move |sets, allowance, out, pace| {
         let there = existing(sets);
         if let [only] = there[..] {
             return reply_set(out, only, pace).await;
@@ -505,7 +511,8 @@ pub fn sunionstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `SDIFF key [key …]`. <https://redis.io/commands/sdiff/>
 pub fn sdiff(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    reply_from(d, &args[1..], async |sets, allowance, out, pace| {
+    let keys = (&args[1..], Extent::All);
+    reply_from(d, keys, async |sets, allowance, out, pace| {
         match difference(sets, allowance) {
             Difference::Empty => out.set(0),
             Difference::Select(first, others) => {

@@ -13,7 +13,7 @@ use crate::data::allowance::Allowance;
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::limits::zset_limits;
-use crate::data::long::{self, Values};
+use crate::data::long::{self, Extent, Values};
 use crate::data::pace::{LOOKUP, Pace};
 use crate::data::set_algebra::without_repeats;
 use crate::data::string::integer;
@@ -463,7 +463,11 @@ fn reply_all(d: &mut Data<'_>, args: &[&[u8]], operation: Operation, name: &str)
     );
     long::look_up(d, keys, Source::accepts)?;
     let mut allowance = d.allowance_to_reply();
-    long::reply(d, keys, async move |values, out, pace| {
+    let extent = match operation {
+        Operation::Intersection => Extent::Smallest,
+        Operation::Difference | Operation::Union => Extent::All,
+    };
+    long::reply_within(d, (&keys[..], extent), async move |values, out, pace| {
         let members = query
             .members(values, (&limits, &mut allowance), pace)
             .await?;
@@ -553,14 +557,19 @@ pub fn zintercard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     )?;
     let keys = &args[query.keys.clone()];
     long::look_up(d, keys, Source::accepts)?;
-    long::reply(d, &without_repeats(keys), async move |values, out, pace| {
-        let mut count = 0;
-        let emit = |_, _| {
-            count += 1;
-            count != query.limit
-        };
-        intersection(&query.sources(values), query.aggregate, pace, emit).await;
-        out.int(count as i64);
-        Ok(())
-    })
+    let keys = &without_repeats(keys)[..];
+    long::reply_within(
+        d,
+        (keys, Extent::Smallest),
+        async move |values, out, pace| {
+            let mut count = 0;
+            let emit = |_, _| {
+                count += 1;
+                count != query.limit
+            };
+            intersection(&query.sources(values), query.aggregate, pace, emit).await;
+            out.int(count as i64);
+            Ok(())
+        },
+    )
 }

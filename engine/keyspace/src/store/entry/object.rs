@@ -198,7 +198,9 @@ impl Object {
                 };
                 have_same_times
                     && match (a.as_table(), b.as_table()) {
-                        (None, None) => a.iter().eq(b.iter()),
+                        (None, None) => {
+                            a.as_intset() == b.as_intset() && a.as_pack() == b.as_pack()
+                        }
                         (a, b) => a.zip(b).is_some_and(|(a, b)| a.is_clone_of(b)),
                     }
             }
