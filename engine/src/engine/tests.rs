@@ -165,12 +165,12 @@ fn store_adopts_the_buffer_of_a_long_argument() {
     let mut model = [&value[..], b"more"].concat();
     model[0] = b'x';
     assert_eq!(long_string(&engine, "key").0, model);
-    // If the buffer also contains another request, the argument is copied.
+    // The buffer may also contain the next request of a pipeline.
     let both = [&request[..], b"*2\r\n$6\r\nSTRLEN\r\n$3\r\nkey\r\n"].concat();
     let pieces: Vec<&[u8]> = both.chunks(60_000).collect();
     assert_eq!(answers(&mut engine, &pieces), b"+OK\r\n:3000000\r\n");
-    assert_eq!(long_string(&engine, "key"), (value.clone(), value.len()));
-    // The value is also copied if the key makes up much of the buffer.
+    assert!(long_string(&engine, "key") == (value.clone(), both.len()));
+    // The value is copied if the key makes up much of the buffer.
     let key = vec![b'k'; 400_000];
     let head = format!("*3\r\n$3\r\nSET\r\n${}\r\n", key.len());
     let (key, value) = (&key[..], &value[..400_000]);
