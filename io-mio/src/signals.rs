@@ -5,7 +5,7 @@
 
 use crate::crash;
 use mio::net::UnixStream;
-use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM};
+use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGXFSZ};
 use signal_hook::{flag, low_level};
 use std::io::{self, Read};
 use std::sync::Arc;
@@ -48,6 +48,8 @@ impl Signals {
         }
         flag::register(SIGHUP, Arc::clone(&hang_up))?;
         low_level::pipe::register(SIGHUP, sender)?;
+        // With any handler, a write beyond `ulimit -f` fails as on a full disk, instead of ending the process.
+        flag::register(SIGXFSZ, Arc::default())?;
         Ok(Signals {
             pipe: UnixStream::from_std(pipe),
             terminate,

@@ -547,6 +547,29 @@ fn sigquit_shuts_down_in_order() {
 }
 
 #[test]
+fn a_limit_on_the_size_of_files_refuses_writes_until_it_is_raised() {
+    if subject_is_oracle() {
+        return;
+    }
+    let server = subject().set("appendonly", "yes").start();
+    let limit = |bytes: &str| {
+        let mut prlimit = std::process::Command::new("prlimit");
+        prlimit.arg(format!("--pid={}", server.pid().unwrap()));
+        let status = prlimit.arg(format!("--fsize={bytes}:")).status();
+        assert!(status.unwrap().success());
+    };
+    server.ok("SET kept 1");
+    limit("1000000");
+    let refusal = server.conn().cmd(&["SET", "long", &"v".repeat(2_000_000)]);
+    assert!(refusal.text().starts_with("IOERR"), "{}", refusal.text());
+    limit("unlimited");
+    until(SOON, "it takes writes again", || {
+        !server.run("SET later 1").is_error()
+    });
+    assert_eq!(server.ok("GET kept").text(), "1");
+}
+
+#[test]
 fn bind_accepts_host_names() {
     let server = subject().set("bind", "localhost").start();
     server.ok("PING");
