@@ -178,6 +178,8 @@ fn aggregate_count_adds_the_weights() {
         ("ZINTERSTORE d 2 a b AGGREGATE COUNT", ":2"),
         ("ZSCORE d y", "$1 2"),
         ("ZINTERCARD 2 a b AGGREGATE COUNT", "-ERR syntax error"),
+        ("ZADD zero 0 m", ":1"),
+        ("ZUNION 1 zero WEIGHTS -1 WITHSCORES", "*2 $1 m $2 -0"),
     ] {
         assert_eq!(run(&mut e, command), reply, "{command}");
     }

@@ -471,14 +471,7 @@ fn reply_all(d: &mut Data<'_>, args: &[&[u8]], operation: Operation, name: &str)
         let members = query
             .members(values, (&limits, &mut allowance), pace)
             .await?;
-        if !query.scores || members.len() > limits.max_entries {
-            reply_members_in_steps(out, members.into_iter(), query.scores, pace).await;
-            return Ok(());
-        }
-        // The reply shows the scores as a small set stores them.
-        let unlimited = &mut Allowance::default();
-        let set = from_sorted(members.into_iter(), (&limits, unlimited), pace).await?;
-        reply_members_in_steps(out, set.iter(), query.scores, pace).await;
+        reply_members_in_steps(out, members.into_iter(), query.scores, pace).await;
         Ok(())
     })
 }
