@@ -6,7 +6,8 @@
 //! The unit of work is about the time to copy a short element: some 20 ns.
 
 use core::cmp::Ordering;
-use core::future::{Future, poll_fn};
+use core::future::Future;
+use core::hint::cold_path;
 use core::mem;
 use core::ops::Range;
 use core::pin::{Pin, pin};
@@ -45,6 +46,24 @@ pub fn step_units(at_once: usize) -> usize {
     }
 }
 
+/// Suspends the work once, if a step has ended. An `async fn` in its place costs more than the work on a short element.
+#[must_use = "the step ends only where this is awaited"]
+pub struct Pause(bool);
+
+impl Future for Pause {
+    type Output = ();
+
+    #[inline(always)]
+    fn poll(mut self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<()> {
+        if !self.0 {
+            return Poll::Ready(());
+        }
+        cold_path();
+        self.0 = false;
+        Poll::Pending
+    }
+}
+
 /// Counts the work of a step.
 pub struct Pace {
     step: usize,
@@ -77,40 +96,38 @@ impl Pace {
     }
 
     /// Counts work that was done, and ends the step if it is full.
-    #[inline]
-    pub async fn spend(&mut self, units: usize) {
-        if let Some(left) = self.left.checked_sub(units) {
-            self.left = left;
-            return;
-        }
-        self.end_step().await;
+    #[inline(always)]
+    pub fn spend(&mut self, units: usize) -> Pause {
+        let Some(left) = self.left.checked_sub(units) else {
+            return self.end_step();
+        };
+        self.left = left;
+        Pause(false)
     }
 
     /// To be called before `units` units of work: ends the step if they do not fit into it.
     ///
     /// The first step is long so that a command may end in it. One that cannot should skip it, all the more since only
     /// after it the runtime knows of a long command, and turns off huge pages, whose faults can take milliseconds.
-    pub async fn announce(&mut self, units: usize) {
-        if units > self.left && !self.is_endless() {
-            self.end_step().await;
+    #[inline]
+    pub fn announce(&mut self, units: usize) -> Pause {
+        match units > self.left && !self.is_endless() {
+            true => self.end_step(),
+            false => Pause(false),
         }
     }
 
     /// Ends the step, whose units are used up.
-    pub(crate) async fn end_step(&mut self) {
+    #[inline(always)]
+    pub(crate) fn end_step(&mut self) -> Pause {
         self.left = self.step;
-        let mut has_paused = false;
-        poll_fn(|_| match mem::replace(&mut has_paused, true) {
-            true => Poll::Ready(()),
-            false => Poll::Pending,
-        })
-        .await;
+        Pause(true)
     }
 
     /// Counts `units`, and the time to copy or hash `text`.
-    #[inline]
-    pub async fn spend_on(&mut self, units: usize, text: &[u8]) {
-        self.spend(units + text.len() / BYTES_PER_UNIT).await;
+    #[inline(always)]
+    pub fn spend_on(&mut self, units: usize, text: &[u8]) -> Pause {
+        self.spend(units + text.len() / BYTES_PER_UNIT)
     }
 
     /// The units of a whole step.
@@ -207,12 +224,8 @@ impl Pace {
         let (mut smaller, mut from) = (0, 0);
         while from < others.len() {
             let to = others.len().min(from + self.left());
-            for at in from..to {
-                // Without a branch, which would be mispredicted half of the time.
-                let is_smaller = compare(&others[at], &pivot[0]).is_lt();
-                others.swap(smaller, at);
-                smaller += usize::from(is_smaller);
-            }
+            let is_smaller = |item: &T| compare(item, &pivot[0]).is_lt();
+            smaller += move_to_front(&mut others[smaller..to], from - smaller, is_smaller);
             self.spend(to - mem::replace(&mut from, to)).await;
         }
         items.swap(smaller, len - 1);
@@ -226,6 +239,17 @@ impl Pace {
             self.spend(CHUNKS * FREED_CHUNK).await;
         }
     }
+}
+
+/// Moves the wanted items from `from` on to the front, and counts them. Outside of a future, its counters stay in registers.
+#[inline(never)]
+fn move_to_front<T>(items: &mut [T], from: usize, is_wanted: impl Fn(&T) -> bool) -> usize {
+    (from..items.len()).fold(0, |count, at| {
+        // Without a branch, which would be mispredicted half of the time.
+        let is_moved = is_wanted(&items[at]);
+        items.swap(count, at);
+        count + usize::from(is_moved)
+    })
 }
 
 /// Like [`Pace::sort`], at once, for a range that is not empty.

@@ -372,13 +372,21 @@ async fn sort_items(
         }
         pace.spend_on(1, text(&item.by)).await;
     }
-    let compare = |a: &Item, b: &Item| {
-        let order = a.rank.cmp(&b.rank).then_with(|| match o.alpha {
+    let by_texts = |a: &Item, b: &Item| {
+        let order = match o.alpha {
             true => text(&a.by).cmp(text(&b.by)),
             false => text(&a.text).cmp(text(&b.text)),
-        });
+        };
         // Equal items keep their order, which is that of their texts in the buffer.
         directed(order).then_with(|| a.text.start.cmp(&b.text.start))
+    };
+    // (Behind a pointer, so that the rest is small enough to be inlined.)
+    let by_texts: &dyn Fn(&Item, &Item) -> Ordering = &by_texts;
+    let is_descending = o.descending;
+    let compare = move |a: &Item, b: &Item| match (a.rank == b.rank, is_descending) {
+        (true, _) => by_texts(a, b),
+        (false, false) => a.rank.cmp(&b.rank),
+        (false, true) => b.rank.cmp(&a.rank),
     };
     let range = o.range(items.list.len());
     pace.sort(&mut items.list, range.clone(), compare).await;

@@ -108,9 +108,13 @@ fn reply_member(out: &mut Output, (member, score): (Entry<'_>, f64), scores: boo
 
 /// Puts distinct members into the order of a sorted set.
 pub(super) async fn sort_members(members: &mut [(Entry<'_>, f64)], pace: &mut Pace) {
-    let order = |a: &(Entry<'_>, f64), b: &(Entry<'_>, f64)| match a.1.partial_cmp(&b.1) {
-        Some(order) if order.is_ne() => order,
-        _ => (*a.0.text()).cmp(&b.0.text()),
+    #[inline(never)]
+    fn by_text(a: Entry<'_>, b: Entry<'_>) -> core::cmp::Ordering {
+        (*a.text()).cmp(&b.text())
+    }
+    let order = |a: &(Entry<'_>, f64), b: &(Entry<'_>, f64)| match a.1 == b.1 {
+        true => by_text(a.0, b.0),
+        false => (a.1 > b.1).cmp(&(a.1 < b.1)),
     };
     let all = 0..members.len();
     pace.sort(members, all, order).await;
