@@ -392,16 +392,19 @@ fn merge_dense(registers: &mut Registers, dense: &[u8]) {
     vectorised(
         #[inline(always)]
         || {
-            for (four, three) in
-                (registers.as_chunks_mut::<4>().0.iter_mut()).zip(dense.as_chunks().0)
-            {
-                let [a, b, c, d] = unpack(*three);
-                *four = [
-                    a.max(four[0]),
-                    b.max(four[1]),
-                    c.max(four[2]),
-                    d.max(four[3]),
-                ];
+            let groups = registers.as_chunks_mut::<32>().0.iter_mut();
+            for (group, packed) in groups.zip(dense.as_chunks::<24>().0) {
+                // Four registers to a word: single bytes would take twice as long to pick apart.
+                let words: [_; 8] = core::array::from_fn(|at| {
+                    let from = (3 * at).min(packed.len() - 4);
+                    let word = u32::from_le_bytes(core::array::from_fn(|n| packed[from + n]));
+                    let x = word >> (8 * (3 * at - from));
+                    (x & 0x3f | x << 2 & 0x3f00 | x << 4 & 0x3f_0000 | x << 6 & 0x3f00_0000)
+                        .to_le_bytes()
+                });
+                for (register, value) in group.iter_mut().zip(words.as_flattened()) {
+                    *register = (*register).max(*value);
+                }
             }
         },
     );
