@@ -42,6 +42,7 @@ pub struct ItoaBuffer {
 
 impl ItoaBuffer {
     /// Formats `value`.
+    #[inline]
     pub fn new(value: i64) -> ItoaBuffer {
         let (bytes, start) = digits::twenty_digits(value.unsigned_abs());
         let start = start as u8;

@@ -15,6 +15,15 @@ pub fn push(out: &mut Vec<u8>, mut number: u64) {
 /// Takes a number off the front of `bytes`. `None` if they end too early, or if it has more than ten bytes.
 #[inline]
 pub fn take(bytes: &mut &[u8]) -> Option<u64> {
+    if let Some((&byte @ ..0x80, rest)) = bytes.split_first() {
+        *bytes = rest;
+        return Some(byte.into());
+    }
+    take_long(bytes)
+}
+
+#[inline]
+fn take_long(bytes: &mut &[u8]) -> Option<u64> {
     let (mut number, mut shift) = (0, 0);
     while shift < u64::BITS {
         let byte = *bytes.split_off_first()?;

@@ -273,7 +273,7 @@ impl User {
     }
 
     fn describe_with<'a>(&self, roles: impl Iterator<Item = &'a [u8]>) -> Vec<u8> {
-        let mut line = Vec::new();
+        let mut line = Vec::with_capacity(256);
         for flag in self.flags() {
             line.extend_from_slice(flag.as_bytes());
             line.push(b' ');
@@ -297,10 +297,8 @@ pub(super) fn hash(password: &[u8]) -> [u8; 32] {
 }
 
 pub(super) fn hex(hash: &[u8; 32]) -> String {
-    hash.iter()
-        .flat_map(|byte| [byte >> 4, byte & 15])
-        .map(|digit| char::from(b"0123456789abcdef"[usize::from(digit)]))
-        .collect()
+    let digits = |byte: u8| [byte >> 4, byte & 15].map(|n| b"0123456789abcdef"[usize::from(n)]);
+    String::from_utf8_lossy(hash.map(digits).as_flattened()).into()
 }
 
 fn unhex(digits: &[u8]) -> Result<[u8; 32], RuleError> {
