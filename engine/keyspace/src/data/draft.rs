@@ -13,7 +13,6 @@ use super::effects::Effects;
 use super::keyspace::Keyspace;
 use super::long::{Product, Views, Work, is_prepared};
 use super::pace::{Pace, at_once};
-use super::waiting::keep;
 use crate::random::Random;
 use crate::resp::Output;
 use crate::store::{Collection, Key, Object, Place};
@@ -125,7 +124,7 @@ pub(crate) fn begin<R: 'static>(
     let (mut out, mut effects) = (d.out.blank(), d.keyspace.effects.draft());
     let mut random = Random::new(d.keyspace.random.seed(), "draft");
     let (db, pace) = (d.db, Pace::of_long_work(d.write_units()));
-    let (request, words) = keep(args);
+    let (request, words) = d.keyspace.effects.keep_request(args);
     let task = Box::pin(async move {
         let args: Vec<&[u8]> = words.iter().map(|word| word.of(&request)).collect();
         let mut writing = Writing {

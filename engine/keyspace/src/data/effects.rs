@@ -10,9 +10,10 @@ use alloc::boxed::Box;
 
 use bytes::Bytes;
 
+use super::waiting::keep;
 use crate::changes::{AuthorTags, Cause, ChangeLog};
 use crate::journal::{Audience, Journal};
-use crate::resp::RawReply;
+use crate::resp::{Arg, RawReply, word_positions};
 use crate::value::long_text::LongText;
 use pending::Pending;
 
@@ -32,7 +33,7 @@ pub struct Effects {
     pub log: Option<Box<ChangeLog>>,
     /// There are some while replicas are told who makes the changes, and until they are told that this has ended.
     pub author_tags: Option<Box<AuthorTags>>,
-    /// The buffer of the running command's request, if that is long: the journal shares what fills most of it.
+    /// The running command's request, if that is long and canonical: the journal and long commands share it.
     pub request: Option<LongText>,
     commands: Pending,
     /// For the effects of a [draft](super::draft): the journal had a reader when that began.
@@ -94,6 +95,21 @@ impl Effects {
     fn shared(&self, bytes: &[u8]) -> Option<Bytes> {
         let part = self.request.as_ref()?.part(bytes)?;
         Some(Bytes::from_owner(part.freeze()).slice_ref(bytes))
+    }
+
+    /// Like [`keep`], but without a copy if these are the words of a long request.
+    pub(crate) fn keep_request(&self, args: &[&[u8]]) -> (Bytes, Box<[Arg]>) {
+        let shared = self.request.as_ref().and_then(|request| {
+            let words: Box<[Arg]> = word_positions(args).collect();
+            let is_there = |(word, arg): (&Arg, &&[u8])| core::ptr::eq(word.of(request), *arg);
+            let is_whole = words.last()?.end as usize + 2 == request.len();
+            let is_it = is_whole && words.iter().zip(args).all(is_there);
+            Some((is_it.then(|| self.shared(request))??, words))
+        });
+        shared.unwrap_or_else(|| {
+            let (request, words) = keep(args);
+            (request.into(), words)
+        })
     }
 
     /// Adds a command to the change log that has changed data, although it is no write.
@@ -495,6 +511,26 @@ mod tests {
                     .iter()
                     .any(|it| it.as_ptr_range().contains(&word.as_ptr()))
             );
+        }
+    }
+
+    #[test]
+    fn a_long_request_is_kept_without_a_copy_and_other_words_with_one() {
+        let (bytes, places) = keep(&[b"RESTORE", b"k", &alloc::vec![7; 100_000]]);
+        let request = LongText::from(bytes.into_vec());
+        let effects = Effects {
+            request: Some(request.clone()),
+            ..Effects::default()
+        };
+        let own = Vec::from_iter(places.iter().map(|place| place.of(&request)));
+        for (words, is_shared) in [
+            (&own[..], true),
+            (&own[..2], false),
+            (&[own[0], b"x", own[2]], false),
+        ] {
+            let (kept, places) = effects.keep_request(words);
+            assert_eq!(kept.as_ptr() == request.as_ptr(), is_shared);
+            assert!((kept[..].into(), places) == keep(words));
         }
     }
 

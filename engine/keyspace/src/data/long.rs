@@ -27,7 +27,6 @@ use super::draft::Draft;
 use super::error::{CommandError, Outcome};
 use super::lookups::Lookups;
 use super::pace::{BYTES_PER_UNIT, LOOKUP, Pace, TO_FRESH_MEMORY, at_once, step};
-use super::waiting::keep;
 use crate::module::query::Finder;
 use crate::resp::{Arg, Output};
 use crate::store::{
@@ -654,8 +653,7 @@ pub(crate) fn decode(
     if !is_long {
         return at_once(make(args[at], &mut Pace::endless())).map(Some);
     }
-    let (units, (request, words)) = (d.write_units(), keep(args));
-    let request = Bytes::from(request);
+    let (units, (request, words)) = (d.write_units(), d.keyspace.effects.keep_request(args));
     let text = request.slice_ref(words[at].of(&request));
     let task = Box::pin(async move {
         make(&text, &mut Pace::of_long_work(units))

@@ -6,14 +6,11 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
-
 use super::context::Data;
 use super::draft::Draft;
 use super::error::{CommandError, Outcome};
 use super::long::{Product, Values, Views, Work};
 use super::pace::Pace;
-use super::waiting::keep;
 use crate::resp::Output;
 use crate::store::Object;
 
@@ -43,8 +40,7 @@ where
     let current = objects(d, keys);
     let views = Views::new(d.db, keys, &current);
     let own: Vec<Option<Object>> = current.into_iter().map(Option::<&_>::cloned).collect();
-    let (mut out, (request, words)) = (d.out.blank(), keep(args));
-    let request = Bytes::from(request);
+    let (mut out, (request, words)) = (d.out.blank(), d.keyspace.effects.keep_request(args));
     d.keyspace.long.request = Some((request.clone(), words.clone()));
     let task = async move {
         let args: Vec<&[u8]> = words.iter().map(|word| word.of(&request)).collect();

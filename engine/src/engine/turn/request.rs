@@ -239,7 +239,7 @@ fn execute_request(
     let lends = item.len >= ADOPT_MIN_BYTES;
     if let (true, Origin::Kept(kept)) = (lends, origin) {
         state.keyspace.store.set_request_buffer(kept.clone());
-        state.keyspace.effects.request = Some(kept.clone());
+        state.keyspace.effects.request = kept.part(bytes).filter(|_| canonical);
     }
     let places = &batch.args[args.0 as usize..args.1 as usize];
     let unblocks = with_words(
