@@ -229,7 +229,7 @@ fn end(
     let conn = session.conn;
     session.blocked = None;
     state.keyspace.watches.waits.remove(conn, waiting);
-    replies::after_reply(state, &mut session, now, start);
+    replies::after_reply(state, &mut session, now, (start, None));
     if conn.is_remote() {
         state.forwarding.remotes.activate(conn);
     }

@@ -31,6 +31,7 @@ use crate::features::memory::unread_replies::LargeReads;
 use crate::features::memory::{evict, reply_limit};
 use crate::features::monitoring::monitor;
 use crate::features::peers::state::calls::Calls;
+use crate::features::persistence::long_append;
 use crate::features::recording::authors;
 use crate::features::recording::authors::Authors;
 use crate::features::replication::own_keys;
@@ -166,6 +167,7 @@ fn process_one(
         Verdict::Pass => {}
         verdict => return stop(state, session, (number, command), start, verdict),
     }
+    let mut shown = None;
     if session.is(alert::MULTI) && !command.is(flag::UNQUEUED) {
         let flags = request::effective_flags(&state.scripts, command, request.args);
         queue(session, number, flags, &request);
@@ -174,8 +176,9 @@ fn process_one(
         return Gated::Passed;
     } else {
         call(state, session, now, number, command, &request);
+        shown = long_append::shown_offset(state, session.db, command, request.args);
     }
-    after_command(state, session, now, start);
+    after_command(state, session, now, (start, shown));
     Gated::Passed
 }
 
@@ -206,8 +209,13 @@ fn stop(
 
 /// After a command: releases its reply, and sends messages, and replies to clients that were blocked on its keys.
 #[inline(always)]
-pub(crate) fn after_command(state: &mut ServerState, session: &mut Session, now: Now, start: u64) {
-    after_reply(state, session, now, start);
+pub(crate) fn after_command(
+    state: &mut ServerState,
+    session: &mut Session,
+    now: Now,
+    reply: (u64, Option<u64>),
+) {
+    after_reply(state, session, now, reply);
     if state.keyspace.watches.waits.any_ready() {
         blocking::serve(state, now);
     }
@@ -258,7 +266,7 @@ pub(crate) fn end_exec(
         );
     }
     // (Commands that were blocked on keys see the current time.)
-    after_command(state, session, now, start);
+    after_command(state, session, now, (start, None));
     crate::features::config::confirmation::end_exec(&state.pending, session, start);
     crate::features::settings::gate::end_exec(&mut state.group.settings, session, start);
     session.set(alert::ASKING, false);

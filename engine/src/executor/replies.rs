@@ -10,16 +10,21 @@ use super::table::{Properties, flag};
 use crate::client::{Blocked, ReplyWait, Session, alert};
 use crate::face::{LogLevel, Now};
 use crate::features::forwarding::gate as forwardable;
-use crate::features::persistence::unwritten;
 use crate::features::persistence::unwritten::Unwritten;
+use crate::features::persistence::{long_append, unwritten};
 use crate::features::{pubsub, tracking};
 use crate::replication::to_acknowledge;
 
 /// After a reply that begins at `start`: releases it, and sends keyspace events, messages and invalidations. The
-/// session itself gets its invalidations last, as in Redis.
+/// session itself gets its invalidations last, as in Redis. For `shown`, see [`long_append::shown_offset`].
 #[inline(always)]
-pub(crate) fn after_reply(state: &mut ServerState, session: &mut Session, now: Now, start: u64) {
-    finish_reply(state, session, start);
+pub(crate) fn after_reply(
+    state: &mut ServerState,
+    session: &mut Session,
+    now: Now,
+    (start, shown): (u64, Option<u64>),
+) {
+    finish_reply(state, session, start, shown);
     if !state.keyspace.events.is_empty() {
         state.forwarding.remotes.end_reply(session);
         // A command that is only suspended has no reply yet, so its client's messages are held back.
@@ -51,7 +56,7 @@ pub(crate) fn finish_refusal(state: &mut ServerState, session: &mut Session, sta
     match state.is(Conditions::ACKNOWLEDGED | Conditions::NOT_SERVING) {
         true => session.end_reply(start),
         false => {
-            finish_reply(state, session, start);
+            finish_reply(state, session, start, None);
             unwritten::forget(&mut state.sessions, session, start);
         }
     }
@@ -61,7 +66,7 @@ pub(crate) fn finish_refusal(state: &mut ServerState, session: &mut Session, sta
 /// may wait for the disk and for replicas, like any other.
 pub(crate) fn complete_write(state: &mut ServerState, mut session: Box<Session>, start: u64) {
     let conn = session.conn;
-    finish_reply(state, &mut session, start);
+    finish_reply(state, &mut session, start, None);
     session.end_reply(start);
     state.sessions.clients.put(session);
     state.sessions.unblock(conn);
@@ -73,7 +78,7 @@ pub(crate) fn complete_write(state: &mut ServerState, mut session: Box<Session>,
 /// After every reply: drops it under CLIENT REPLY OFF or SKIP, and holds it back until the journal is in the append-only
 /// file or acknowledged by replicas.
 #[inline(always)]
-pub(crate) fn finish_reply(state: &mut ServerState, session: &mut Session, start: u64) {
+fn finish_reply(state: &mut ServerState, session: &mut Session, start: u64, shown: Option<u64>) {
     if session.is(alert::MUTED) {
         mute(session, start);
     }
@@ -83,7 +88,9 @@ pub(crate) fn finish_reply(state: &mut ServerState, session: &mut Session, start
     }
     if state.is(Conditions::HELD_REPLIES) && !session.is(alert::TRUSTED) {
         let data_end = state.keyspace.journal.data_end();
-        if state.is(Conditions::ACKNOWLEDGED)
+        if let Some(offset) = shown {
+            long_append::hold(state, session, start, offset);
+        } else if state.is(Conditions::ACKNOWLEDGED)
             || session.out.last_hold() != Some(data_end)
                 && data_end > state.persistence.durable_offset()
         {

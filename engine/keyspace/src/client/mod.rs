@@ -333,6 +333,12 @@ impl Clients {
         }
     }
 
+    /// Like `hold`, but ahead of the sessions that wait for a later offset.
+    pub fn hold_ahead(&mut self, conn: ConnId, offset: u64) {
+        let at = (self.awaiting_journal).partition_point(|(need, _)| *need <= offset);
+        self.awaiting_journal.insert(at, (offset, conn));
+    }
+
     /// The next connection with output to send.
     pub fn next_ready(&mut self) -> Option<ConnId> {
         while let Some(conn) = self.ready[0].pop_front() {

@@ -16,6 +16,7 @@ use crate::face::Now;
 use crate::features::memcached::Rest;
 use crate::features::memory::client_memory::Closing;
 use crate::features::monitoring::logs::is_large;
+use crate::features::persistence::long_append;
 use crate::features::scripting::debugging;
 use crate::features::{forwarding, memcached};
 use crate::resp::{ProtocolError, split_words};
@@ -237,6 +238,9 @@ fn execute_request(
         return execute_other(state, session, now, &item.kind, bytes);
     };
     let lends = item.len >= ADOPT_MIN_BYTES;
+    if lends {
+        long_append::before_request(state, item.len);
+    }
     if let (true, Origin::Kept(kept)) = (lends, origin) {
         state.keyspace.store.set_request_buffer(kept.clone());
         state.keyspace.effects.request = kept.part(bytes).filter(|_| canonical);

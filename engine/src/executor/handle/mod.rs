@@ -195,7 +195,7 @@ impl<Own> Executor<'_, Own> {
 
     /// Releases the reply that begins at `start`, sends messages, and serves the clients that were blocked on changed keys.
     pub(crate) fn after_command(&mut self, session: &mut Session, now: Now, start: u64) {
-        execute::after_command(self.0, session, now, start);
+        execute::after_command(self.0, session, now, (start, None));
     }
 
     /// The context in which a session's commands use the data.

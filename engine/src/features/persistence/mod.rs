@@ -2,6 +2,7 @@
 
 pub(crate) mod commands;
 pub(crate) mod driver;
+pub(crate) mod long_append;
 #[cfg(test)]
 pub(crate) mod tests;
 pub(crate) mod unwritten;

@@ -14,7 +14,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::unwritten;
+use super::{long_append, unwritten};
 use crate::changes::Cause;
 use crate::client::{Pending, Session, Until};
 use crate::config::{AppendFsync, Config, VersionCheck};
@@ -315,6 +315,7 @@ impl Engine {
             self.close_marked_clients(self.now);
         }
         let state = &mut self.state;
+        long_append::after_write(&mut state.keyspace, durable);
         let mut released = durable.min(state.replication.allowed_replies());
         if state.replication.group().leads() {
             released = (state.sessions.batches).release(&state.keyspace.journal, released);

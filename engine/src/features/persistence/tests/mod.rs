@@ -5,6 +5,7 @@ pub(crate) mod files;
 pub(crate) mod first_base;
 pub(crate) mod full_disk;
 pub(crate) mod loading;
+mod long_append;
 mod preload;
 pub(crate) mod saves;
 pub(crate) mod snapshots;
