@@ -238,6 +238,9 @@ impl Client {
         }
         let request = self.awaited.pop_front();
         let request = request.ok_or_else(|| format!("gets {} for nothing", show(reply)))?;
+        if request == Request::Scan && self.view.ends_scan(reply) {
+            return Err(End::Interrupted(show(reply)));
+        }
         if let Some(error) = refusal(reply)? {
             let is_alone =
                 !matches!(request, Request::Setup | Request::Exec { .. }) && self.exec.is_none();

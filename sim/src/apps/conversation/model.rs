@@ -7,6 +7,7 @@ use super::super::number;
 use crate::history::show;
 use crate::resp::Reply;
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU64;
 use std::ops::Range;
 
 /// A step also deletes the key of the step that is this many before it, unless that has expired.
@@ -125,6 +126,8 @@ pub(super) struct View {
     /// Whether it scans the set instead of the keys, and where.
     pub scan: (bool, String),
     scanned: BTreeSet<Reply>,
+    /// How many pages in a row have come from another process than the page before.
+    scan_restarts: u8,
     /// The latest step of which anybody knew, and `published`, when the pipeline was sent.
     before: (i64, i64),
     count: i64,
@@ -315,7 +318,19 @@ impl View {
         Ok(())
     }
 
+    /// Whether this is the error that the manual promises for the fourth call of a scan in a row that changes servers.
+    pub(super) fn ends_scan(&self, reply: &Reply) -> bool {
+        self.scan_restarts == 3
+            && matches!(reply, Reply::Error(text) if text.starts_with(b"ERR invalid cursor: "))
+    }
+
     fn on_scan(&mut self, cursor: &str, names: &[Reply]) -> Verdict {
+        // The low bits of a cursor name the hash function of its process.
+        let process = |cursor: &str| Some(cursor.parse::<NonZeroU64>().ok()?.get() % (1 << 21));
+        self.scan_restarts = match (process(&self.scan.1), process(cursor)) {
+            (Some(before), Some(now)) if before != now => self.scan_restarts + 1,
+            _ => 0,
+        };
         self.scanned.extend(names.iter().cloned());
         self.scan = (self.scan.0 ^ (cursor == "0"), cursor.into());
         if cursor == "0" {
