@@ -42,6 +42,27 @@ fn documents(server: &Server, index: &str) -> Option<i64> {
 }
 
 #[test]
+fn a_node_that_knows_only_some_slots_gives_no_partial_result() {
+    if subject_is_oracle() {
+        return;
+    }
+    // The owner would answer for its slots.
+    let [owner, new] = [node(), subject()].map(|it| it.set("cluster-enabled", "yes").start());
+    owner.ok("CLUSTER ADDSLOTSRANGE 0 99");
+    new.ok(&format!("CLUSTER MEET 127.0.0.1 {}", owner.port()));
+    until(SOON, "it has heard of these slots", || {
+        (new.ok("CLUSTER INFO").text()).contains("cluster_slots_assigned:100\r")
+    });
+    for query in ["TS.QUERYINDEX a=b", "FT.SEARCH i *"] {
+        assert_eq!(new.run(query).text(), "CLUSTERDOWN The cluster is down");
+    }
+    owner.ok("CLUSTER ADDSLOTSRANGE 100 16383");
+    until(SOON, "it answers", || {
+        !new.run("TS.QUERYINDEX a=b").is_error()
+    });
+}
+
+#[test]
 fn every_node_answers_for_all_shards() {
     let Some(cluster) = cluster(6, 1) else {
         return;
