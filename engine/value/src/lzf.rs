@@ -364,7 +364,8 @@ fn distance(control: u8, last: u8) -> usize {
 
 /// The first of these positions whose three bytes were seen recently, and where. Enters those up to it in the table.
 ///
-/// An empty slot is no case of its own: that branch could not be predicted, and would take most of the time.
+/// Neither an empty slot nor a distant position is a case of its own: such a branch could not be predicted, and would take
+/// most of the time.
 #[inline(always)]
 fn find_match(recent: &mut [u32], input: &[u8], positions: Range<usize>) -> Option<(usize, usize)> {
     let word = |bytes: &[u8]| {
@@ -376,7 +377,8 @@ fn find_match(recent: &mut [u32], input: &[u8], positions: Range<usize>) -> Opti
         let hash = (here.wrapping_mul(0x9E37_79B1) >> 16) as usize;
         // Always fits, since `compressible` excludes longer strings.
         let from = mem::replace(&mut recent[hash & mask], at as u32) as usize;
-        if word(&input[from..from + MIN_MATCH]) == here && at - from <= MAX_DISTANCE {
+        let too_far = ((at - from - 1) / MAX_DISTANCE) as u32;
+        if (word(&input[from..from + MIN_MATCH]) ^ here) | too_far == 0 {
             return Some((at, from));
         }
     }
