@@ -376,17 +376,6 @@ pub fn merge_into(registers: &mut Registers, bytes: &[u8]) -> Result<(), Corrupt
     })
 }
 
-/// The four registers in three bytes of the dense encoding.
-#[inline(always)]
-fn unpack([a, b, c]: [u8; 3]) -> [u8; 4] {
-    [
-        a & 63,
-        a >> 6 | (b & 15) << 2,
-        b >> 4 | (c & 3) << 4,
-        c >> 2,
-    ]
-}
-
 /// Raises `registers` to those of the dense encoding.
 fn merge_dense(registers: &mut Registers, dense: &[u8]) {
     vectorised(
@@ -410,28 +399,25 @@ fn merge_dense(registers: &mut Registers, dense: &[u8]) {
     );
 }
 
-/// Raises the registers of the dense encoding to `registers`.
-fn raise_dense(dense: &mut [u8], registers: &Registers) {
+/// Writes all registers in the dense encoding.
+fn write_dense(dense: &mut [u8], registers: &Registers) {
     vectorised(
         #[inline(always)]
         || {
-            for (three, four) in
-                (dense.as_chunks_mut().0.iter_mut()).zip(registers.as_chunks::<4>().0)
-            {
-                let [a, b, c, d] = unpack(*three);
-                let [a, b, c, d] = [
-                    a.max(four[0]),
-                    b.max(four[1]),
-                    c.max(four[2]),
-                    d.max(four[3]),
-                ];
-                *three = [a | b << 6, b >> 2 | c << 4, c >> 4 | d << 2];
+            let groups = registers.as_chunks::<32>().0;
+            for (packed, group) in dense.as_chunks_mut::<24>().0.iter_mut().zip(groups) {
+                let words: [_; 8] = core::array::from_fn(|at| {
+                    let x = u32::from_le_bytes(group.as_chunks().0[at]);
+                    (x & 0x3f | x >> 2 & 0xfc0 | x >> 4 & 0x3_f000 | x >> 6 & 0xfc_0000)
+                        .to_le_bytes()
+                });
+                *packed = core::array::from_fn(|at| words[at / 3][at % 3]);
             }
         },
     );
 }
 
-/// Raises the registers of a string that [`encoding`] accepts to `registers`.
+/// Raises the registers of a string that [`encoding`] accepts to `registers`, into which it was [merged](merge_into).
 ///
 /// # Errors
 /// See [`Corrupt`]; some registers may have changed.
@@ -445,7 +431,7 @@ pub fn raise_all(
     for (number, group) in groups.iter().enumerate().filter(|it| *it.1 != [0; 16]) {
         for (index, &value) in (number * 16..).zip(group).filter(|it| *it.1 > 0) {
             if encoding(bytes).ok_or(Corrupt)? == Encoding::Dense {
-                raise_dense(&mut bytes[HEADER..], registers);
+                write_dense(&mut bytes[HEADER..], registers);
                 return Ok(());
             }
             sparse_raise(bytes, (index, value), max_sparse, &mut resume)?;
@@ -739,6 +725,7 @@ mod tests {
             old.into_iter().for_each(|register| _ = raise(&mut each, register));
             new.into_iter().for_each(|(index, value)| wanted[index] = value);
             let mut all = each.clone();
+            merge_into(&mut wanted, &all).unwrap();
             raise_all(&mut all, &wanted, max_sparse).unwrap();
             (wanted.into_iter().enumerate().filter(|it| it.1 > 0)).for_each(|register| _ = raise(&mut each, register));
             prop_assert_eq!(all, each);
