@@ -137,9 +137,25 @@ impl Segment {
     /// bits.
     #[inline]
     fn place_of(&self, hash: u32, bits: u32) -> usize {
+        /// Counting the lower hashes among so many entries needs no branch, which could not be predicted.
+        const WINDOW: usize = 8;
         let entries = self.entries();
-        let within = hash.checked_shl(bits).unwrap_or(0);
-        let mut at = ((u64::from(within) * entries.len() as u64) >> 32) as usize;
+        let estimate = |hash: u32| {
+            let within = hash.checked_shl(bits).unwrap_or(0);
+            ((u64::from(within) * entries.len() as u64) >> 32) as usize
+        };
+        let mut at = estimate(hash);
+        if let Some(last_start) = entries.len().checked_sub(WINDOW) {
+            // The estimate for the entry there is off by about as much as that for this hash.
+            let nearer = (2 * at).saturating_sub(estimate(hash_of(entries[at])));
+            let start = nearer.saturating_sub(WINDOW / 2).min(last_start);
+            let window = entries[start..][..WINDOW].iter();
+            let lower: usize = window.map(|it| usize::from(hash_of(*it) < hash)).sum();
+            at = start + lower;
+            if (1..WINDOW).contains(&lower) {
+                return at;
+            }
+        }
         while at > 0 && hash_of(entries[at - 1]) >= hash {
             at -= 1;
         }
@@ -191,9 +207,10 @@ impl<'a> Lookup<'a> {
     /// The leaves that may contain a member with this hash.
     #[inline(always)]
     pub(super) fn leaves(self) -> impl Iterator<Item = u32> + use<'a> {
-        let entries = self.segment.map_or(&[][..], |segment| {
-            &segment.entries()[segment.place_of(self.hash, self.bits)..]
-        });
+        let entries = match self.segment {
+            Some(segment) => &segment.entries()[segment.place_of(self.hash, self.bits)..],
+            None => &[],
+        };
         (entries.iter())
             .take_while(move |entry| hash_of(**entry) == self.hash)
             .map(|entry| *entry as u32)

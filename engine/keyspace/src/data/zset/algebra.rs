@@ -115,15 +115,18 @@ impl<'a> Source<'a> {
     }
 
     fn iter(self) -> impl Iterator<Item = (Entry<'a>, f64)> {
-        let (plain, sorted) = match self {
+        let (mut plain, mut sorted) = match self {
             Source::Nothing => (None, None),
-            Source::Plain(set) => (Some(set.iter().map(|member| (member, 1.0))), None),
+            Source::Plain(set) => (Some(set.iter()), None),
             Source::Sorted(set) => (None, Some(set.iter())),
         };
-        plain
-            .into_iter()
-            .flatten()
-            .chain(sorted.into_iter().flatten())
+        core::iter::from_fn(
+            #[inline(always)]
+            move || match &mut sorted {
+                Some(members) => members.next(),
+                None => Some((plain.as_mut()?.next()?, 1.0)),
+            },
+        )
     }
 }
 
