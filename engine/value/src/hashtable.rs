@@ -162,30 +162,19 @@ impl HashTable {
 
     /// The first field in hash order.
     pub fn first(&self) -> Option<&[u8]> {
-        let root = self.root.as_ref()?;
-        let mut from = 0;
-        loop {
-            let found = root.locate(from);
-            let fields = found.leaf.iter().map(|place| found.leaf.pair(&place).0);
-            if let Some(first) = fields.min_by_key(|field| self.hash(field)) {
-                return Some(first);
-            }
-            from = found.range.end()?;
-        }
+        self.fields_beside(0)?.min_by_key(|field| self.hash(field))
     }
 
     /// The last field in hash order.
     pub fn last(&self) -> Option<&[u8]> {
-        let root = self.root.as_ref()?;
-        let mut from = u64::MAX;
-        loop {
-            let found = root.locate(from);
-            let fields = found.leaf.iter().map(|place| found.leaf.pair(&place).0);
-            if let Some(last) = fields.max_by_key(|field| self.hash(field)) {
-                return Some(last);
-            }
-            from = found.range.first.checked_sub(1)?;
-        }
+        let fields = self.fields_beside(self.len.checked_sub(1)?)?;
+        fields.max_by_key(|field| self.hash(field))
+    }
+
+    /// The fields of the leaf that has the `n`-th entry.
+    fn fields_beside(&self, n: usize) -> Option<impl Iterator<Item = &[u8]>> {
+        let (leaf, _) = self.root.as_ref()?.nth(n)?;
+        Some(leaf.iter().map(|place| leaf.pair(&place).0))
     }
 
     /// Entries leaf by leaf in hash order: all with hashes below `end`, and a few others.
