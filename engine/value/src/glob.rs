@@ -41,7 +41,14 @@ pub fn glob_match(pattern: &[u8], text: &[u8], ignore_case: bool) -> bool {
         if let Some(next) = match_one(pattern, p, text[t], ignore_case) {
             (p, t) = (next, t + 1);
         } else if let Some((after, from)) = star {
-            (p, t) = (after, from + 1);
+            // A plain byte after the star has to be found first.
+            let skipped = match pattern[after] {
+                b'?' | b'[' | b'\\' => 0,
+                plain => (text[from + 1..].iter())
+                    .take_while(|byte| !same(plain, **byte, ignore_case))
+                    .count(),
+            };
+            (p, t) = (after, from + 1 + skipped);
             star = Some((p, t));
         } else {
             return false;
@@ -57,6 +64,7 @@ pub fn literal_prefix(pattern: &[u8]) -> &[u8] {
 }
 
 /// Matches one byte against the pattern element at `p`, which is not `*`. Returns the position after that element.
+#[inline(always)]
 pub fn match_one(pattern: &[u8], p: usize, byte: u8, ignore_case: bool) -> Option<usize> {
     match pattern.get(p)? {
         b'?' => Some(p + 1),
@@ -67,6 +75,7 @@ pub fn match_one(pattern: &[u8], p: usize, byte: u8, ignore_case: bool) -> Optio
 }
 
 /// Like [`match_one`], for a bracket expression whose content starts at `at`.
+#[inline(never)]
 fn match_class(pattern: &[u8], mut at: usize, byte: u8, ignore_case: bool) -> Option<usize> {
     let negated = pattern.get(at) == Some(&b'^');
     at += usize::from(negated);
@@ -106,6 +115,7 @@ fn in_range(first: u8, last: u8, byte: u8, ignore_case: bool) -> bool {
     (fold(first.min(last))..=fold(first.max(last))).contains(&fold(byte as i8))
 }
 
+#[inline(always)]
 fn same(a: u8, b: u8, ignore_case: bool) -> bool {
     a == b || (ignore_case && a.eq_ignore_ascii_case(&b))
 }
