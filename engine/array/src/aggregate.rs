@@ -7,10 +7,12 @@ use core::cmp::Ordering;
 use reprise_base::resp::Output;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::pace::BYTES_PER_UNIT;
 use reprise_value::longdouble::LongDouble;
 use reprise_value::number::parse_i64;
 
 use crate::codec::as_float;
+use crate::leaf::Element;
 use crate::read::{Work, reply};
 use crate::words;
 
@@ -85,9 +87,9 @@ pub(crate) fn arop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let weight = if is_count { 1 } else { PARSED };
     let work = Work::of(span.len(), weight);
     reply(d, args[1], work, async move |array, out, pace| {
-        for (_, value) in array.elements(span) {
-            operation.add(value);
-            pace.spend_on(weight, value).await;
+        let mut elements = array.elements(span);
+        while let Some(units) = operation.add_some(&mut elements, weight, pace.left()) {
+            pace.spend(units).await;
         }
         operation.reply(out);
     })
@@ -115,7 +117,24 @@ impl Operation {
         }
     }
 
-    #[inline]
+    /// Adds elements for about `units` of work, and returns how many units that was; `None` if there are no more.
+    fn add_some<'a>(
+        &mut self,
+        elements: &mut impl Iterator<Item = Element<'a>>,
+        weight: usize,
+        units: usize,
+    ) -> Option<usize> {
+        let mut spent = 0;
+        while spent < units
+            && let Some((_, value)) = elements.next()
+        {
+            self.add(value);
+            spent += weight + value.len() / BYTES_PER_UNIT;
+        }
+        (spent > 0).then_some(spent)
+    }
+
+    #[inline(always)]
     fn add(&mut self, value: &[u8]) {
         #[inline]
         fn fold<T: Copy>(result: &mut Option<T>, next: Option<T>, combine: impl Fn(T, T) -> T) {

@@ -54,10 +54,13 @@ impl Array {
     pub(crate) fn elements(&self, Span { start, end }: Span) -> impl Iterator<Item = Element<'_>> {
         let mut upwards = (start <= end).then(|| self.tree.upwards(start));
         let mut downwards = (start > end).then(|| self.tree.downwards(start));
-        core::iter::from_fn(move || match &mut upwards {
-            Some(upwards) => upwards.next().filter(|it| it.0 <= end),
-            None => downwards.as_mut()?.next().filter(|it| it.0 >= end),
-        })
+        core::iter::from_fn(
+            #[inline(always)]
+            move || match &mut upwards {
+                Some(upwards) => upwards.next().filter(|it| it.0 <= end),
+                None => downwards.as_mut()?.next().filter(|it| it.0 >= end),
+            },
+        )
     }
 
     /// The `count` indexes up to `newest`, the oldest first, as a ring has them: before 0 comes the highest index.

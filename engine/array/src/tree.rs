@@ -4,7 +4,7 @@
 use alloc::rc::Rc;
 use alloc::vec;
 use alloc::vec::Vec;
-use core::iter::{empty, from_fn, once, successors};
+use core::iter::{empty, once, successors};
 use core::mem::take;
 
 use reprise_base::data_type::Mover;
@@ -59,17 +59,15 @@ impl Tree {
     }
 
     /// The elements from `index` upwards.
-    pub(crate) fn upwards(&self, index: u64) -> impl Iterator<Item = Element<'_>> {
+    pub(crate) fn upwards(&self, index: u64) -> Upwards<'_> {
         let found = self.find(index);
-        let (mut elements, mut next) = (Elements::of(found.leaf), found.next);
+        let (mut elements, next) = (Elements::of(found.leaf), found.next);
         elements.skip_to(index);
-        from_fn(move || {
-            elements.next().or_else(|| {
-                let found = self.find(next?);
-                (elements, next) = (Elements::of(found.leaf), found.next);
-                elements.next()
-            })
-        })
+        Upwards {
+            tree: self,
+            elements,
+            next,
+        }
     }
 
     /// The number of elements below `index`, and the index of the last of them.
@@ -378,6 +376,27 @@ impl Tree {
             }
             _ => None,
         }
+    }
+}
+
+/// See [`Tree::upwards`].
+pub(crate) struct Upwards<'a> {
+    tree: &'a Tree,
+    /// The rest of the current leaf, and the first index of the next one.
+    elements: Elements<'a>,
+    next: Option<u64>,
+}
+
+impl<'a> Iterator for Upwards<'a> {
+    type Item = Element<'a>;
+
+    #[inline(always)]
+    fn next(&mut self) -> Option<Element<'a>> {
+        if self.elements.bytes_left() == 0 {
+            let found = self.tree.find(self.next?);
+            (self.elements, self.next) = (Elements::of(found.leaf), found.next);
+        }
+        self.elements.next()
     }
 }
 

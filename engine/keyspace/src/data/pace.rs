@@ -136,7 +136,7 @@ impl Pace {
     }
 
     /// The units that are left in this step; at least one.
-    pub(crate) fn left(&self) -> usize {
+    pub fn left(&self) -> usize {
         self.left.max(1)
     }
 
