@@ -11,64 +11,56 @@ impl Selector {
     pub(crate) fn describe(&self, line: &mut Vec<u8>) {
         // Redis writes patterns after `~*`, too, but cannot load such a line. So nothing follows `~*` here.
         let all = |key: &KeyPattern| key.allows == READ | WRITE && &*key.pattern == b"*";
-        let keys = if self.keys.iter().any(all) {
-            b"~*".to_vec()
-        } else {
-            self.key_rules()
-        };
-        if !keys.is_empty() {
-            line.extend_from_slice(&keys);
-            line.push(b' ');
+        let start = line.len();
+        match self.keys.iter().any(all) {
+            true => line.extend_from_slice(b"~*"),
+            false => self.write_key_rules(line),
         }
+        separate(line, start);
         if !self.all_channels {
             line.extend_from_slice(b"resetchannels ");
         }
-        let channels = self.channel_rules();
-        if !channels.is_empty() {
-            line.extend_from_slice(&channels);
-            line.push(b' ');
-        }
+        let start = line.len();
+        self.write_channel_rules(line);
+        separate(line, start);
         if let Some(rule) = self.database_rules() {
             line.extend_from_slice(if rule.is_empty() { b"resetdbs" } else { &rule });
             line.push(b' ');
         }
-        line.extend_from_slice(&self.command_rules());
+        self.write_command_rules(line);
     }
 
-    /// The rules for key patterns.
-    pub fn key_rules(&self) -> Vec<u8> {
+    /// Appends the rules for key patterns.
+    pub fn write_key_rules(&self, line: &mut Vec<u8>) {
         if self.all_keys {
-            return b"~*".to_vec();
+            return line.extend_from_slice(b"~*");
         }
-        let mut rules = Vec::new();
+        let start = line.len();
         for key in &self.keys {
-            separate(&mut rules);
-            key.write(&mut rules);
+            separate(line, start);
+            key.write(line);
         }
-        rules
     }
 
-    /// The rules for channel patterns.
-    pub fn channel_rules(&self) -> Vec<u8> {
+    /// Appends the rules for channel patterns.
+    pub fn write_channel_rules(&self, line: &mut Vec<u8>) {
         if self.all_channels {
-            return b"&*".to_vec();
+            return line.extend_from_slice(b"&*");
         }
-        let mut rules = Vec::new();
+        let start = line.len();
         for pattern in &self.channels {
-            separate(&mut rules);
-            rules.push(b'&');
-            rules.extend_from_slice(pattern);
+            separate(line, start);
+            line.push(b'&');
+            line.extend_from_slice(pattern);
         }
-        rules
     }
 
-    /// The rules for commands: first `+@all` or `-@all`, depending on whether commands of future versions are allowed,
+    /// Appends the rules for commands: first `+@all` or `-@all`, depending on whether commands of future versions are allowed,
     /// then what was changed since.
-    pub fn command_rules(&self) -> Vec<u8> {
+    pub fn write_command_rules(&self, line: &mut Vec<u8>) {
         let future = self.commands.has_future();
-        let mut rules = Vec::from(if future { *b"+@all" } else { *b"-@all" });
-        self.command_rules.write(&mut rules);
-        rules
+        line.extend_from_slice(if future { b"+@all" } else { b"-@all" });
+        self.command_rules.write(line);
     }
 
     /// The rule for databases; `None` if all are allowed, as in Redis.
@@ -77,8 +69,9 @@ impl Selector {
     }
 }
 
-fn separate(rules: &mut Vec<u8>) {
-    if !rules.is_empty() {
-        rules.push(b' ');
+/// Appends a blank, if there are rules from `start` on.
+fn separate(line: &mut Vec<u8>, start: usize) {
+    if line.len() > start {
+        line.push(b' ');
     }
 }

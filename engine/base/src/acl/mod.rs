@@ -161,10 +161,19 @@ impl Acl {
 
     /// All roles and users as lines of an ACL file, without line ends.
     pub fn lines(&self) -> Vec<Vec<u8>> {
-        let roles =
-            (self.roles()).map(|(name, it)| [b"role ", name, b" ", &it.describe()].concat());
-        let users = (self.iter())
-            .map(|(name, it)| [b"user ", name, b" ", &it.describe_for_file()].concat());
+        /// Room for most lines.
+        const LINE_BYTES: usize = 256;
+        let line = |kind: &[u8], name: &[u8], describe: &dyn Fn(&mut Vec<u8>)| {
+            let mut line = Vec::with_capacity(LINE_BYTES);
+            for part in [kind, name, b" "] {
+                line.extend_from_slice(part);
+            }
+            describe(&mut line);
+            line
+        };
+        let roles = (self.roles()).map(|(name, it)| line(b"role ", name, &|to| it.write_rules(to)));
+        let users =
+            (self.iter()).map(|(name, it)| line(b"user ", name, &|to| it.describe_for_file(to)));
         roles.chain(users).collect()
     }
 

@@ -92,13 +92,17 @@ impl Grants {
     /// The rules that grant this, in one line.
     pub fn describe(&self) -> Vec<u8> {
         let mut line = Vec::new();
-        self.root.describe(&mut line);
+        self.write_rules(&mut line);
+        line
+    }
+
+    pub(super) fn write_rules(&self, line: &mut Vec<u8>) {
+        self.root.describe(line);
         for selector in &self.selectors {
             line.extend_from_slice(b" (");
-            selector.describe(&mut line);
+            selector.describe(line);
             line.push(b')');
         }
-        line
     }
 }
 

@@ -263,32 +263,32 @@ impl User {
 
     /// The ACL rules that turn a new user into this one, in one line.
     pub fn describe(&self) -> Vec<u8> {
-        self.describe_with(self.role_names())
+        let mut line = Vec::new();
+        self.describe_with(self.role_names(), &mut line);
+        line
     }
 
-    /// Like [`User::describe`], without the roles that do not exist: a file that names one cannot be loaded.
-    pub(super) fn describe_for_file(&self) -> Vec<u8> {
+    /// Appends [`User::describe`] without the roles that do not exist: a file that names one cannot be loaded.
+    pub(super) fn describe_for_file(&self, line: &mut Vec<u8>) {
         let existing = self.roles.iter().filter(|held| held.grants.is_some());
-        self.describe_with(existing.map(|held| &*held.name))
+        self.describe_with(existing.map(|held| &*held.name), line);
     }
 
-    fn describe_with<'a>(&self, roles: impl Iterator<Item = &'a [u8]>) -> Vec<u8> {
-        let mut line = Vec::with_capacity(256);
+    fn describe_with<'a>(&self, roles: impl Iterator<Item = &'a [u8]>, line: &mut Vec<u8>) {
         for flag in self.flags() {
             line.extend_from_slice(flag.as_bytes());
             line.push(b' ');
         }
-        for password in self.passwords() {
+        for password in &self.passwords {
             line.push(b'#');
-            line.extend_from_slice(password.as_bytes());
+            line.extend_from_slice(hex_digits(password).as_flattened());
             line.push(b' ');
         }
-        line.extend(self.own.describe());
+        self.own.write_rules(line);
         for (at, name) in roles.enumerate() {
             line.extend_from_slice(if at == 0 { b" role=" } else { b"," });
             line.extend_from_slice(name);
         }
-        line
     }
 }
 
@@ -297,8 +297,12 @@ pub(super) fn hash(password: &[u8]) -> [u8; 32] {
 }
 
 pub(super) fn hex(hash: &[u8; 32]) -> String {
-    let digits = |byte: u8| [byte >> 4, byte & 15].map(|n| b"0123456789abcdef"[usize::from(n)]);
-    String::from_utf8_lossy(hash.map(digits).as_flattened()).into()
+    String::from_utf8_lossy(hex_digits(hash).as_flattened()).into()
+}
+
+fn hex_digits(hash: &[u8; 32]) -> [[u8; 2]; 32] {
+    let digit = |n: u8| if n < 10 { b'0' + n } else { b'a' - 10 + n };
+    hash.map(|byte| [digit(byte >> 4), digit(byte & 15)])
 }
 
 fn unhex(digits: &[u8]) -> Result<[u8; 32], RuleError> {

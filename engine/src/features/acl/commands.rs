@@ -161,12 +161,17 @@ fn selector_fields(selector: &Selector) -> usize {
 }
 
 fn write_selector(out: &mut Output, selector: &Selector) {
+    let rules = |write: fn(&Selector, &mut Vec<u8>)| {
+        let mut line = Vec::new();
+        write(selector, &mut line);
+        line
+    };
     out.bulk(b"commands");
-    out.bulk(&selector.command_rules());
+    out.bulk(&rules(Selector::write_command_rules));
     out.bulk(b"keys");
-    out.bulk(&selector.key_rules());
+    out.bulk(&rules(Selector::write_key_rules));
     out.bulk(b"channels");
-    out.bulk(&selector.channel_rules());
+    out.bulk(&rules(Selector::write_channel_rules));
     if let Some(rule) = selector.database_rules() {
         out.bulk(b"databases");
         out.bulk(&rule);
