@@ -240,6 +240,10 @@ fn a_long_text_is_put_off_and_found() {
         "FT.INFO i => … num_docs 0 \nFT.INFO i => … indexing 1 ",
     );
     node.feed(1, &writes.as_bytes()[writes.len() / 12..], 0);
+    // The last writers have found 8 MB put off, and have indexed their own keys.
+    let info = plain(&node.run("FT.INFO i"));
+    let has = |count| info.contains(&format!("num_docs {count} "));
+    assert!((1..=4).any(has), "{info}");
     node.hold = false;
     node.settle();
     talk(node, "FT.SEARCH i word LIMIT 0 0 => 12");
