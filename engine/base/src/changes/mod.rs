@@ -20,7 +20,7 @@ pub mod wire;
 pub use author_tag::{AuthorTags, author_tag_text};
 pub use read::{Change, Decoder, Effect, rewrite, stands_alone};
 
-use crate::resp::write_command;
+use crate::resp::{command_len, write_command};
 use crate::value::varint;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -150,7 +150,7 @@ impl ChangeLog {
     pub fn add(&mut self, db: usize, cause: Cause, words: &[&[u8]], raw: Option<&[u8]>) {
         let is_mixed = core::mem::replace(&mut self.is_unsigned, true) && self.cause != cause;
         self.cause = if is_mixed { Cause::Request } else { cause };
-        let len = raw.map_or_else(|| encoded_len(words), <[u8]>::len);
+        let len = raw.map_or_else(|| command_len(words), <[u8]>::len);
         put_numbers(&mut self.bytes, [COMMAND.into(), db as u64, cause as u64]);
         varint::push(&mut self.bytes, len as u64);
         let start = self.bytes.len();
@@ -272,13 +272,6 @@ impl ChangeLog {
         }
         core::mem::take(&mut self.has_gap)
     }
-}
-
-/// How many bytes [`write_command`] appends.
-fn encoded_len(words: &[&[u8]]) -> usize {
-    let line = |number: usize| number.checked_ilog10().unwrap_or(0) as usize + 4;
-    let each = words.iter().map(|word| line(word.len()) + word.len() + 2);
-    line(words.len()) + each.sum::<usize>()
 }
 
 fn put_author(out: &mut Vec<u8>, author: &Author) {

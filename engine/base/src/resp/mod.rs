@@ -24,7 +24,8 @@ pub use lines::{lines, wide_encoding};
 pub use output::{Output, ReplyLimit};
 pub use push::Push;
 pub use reply::{InvalidReply, RawReply, ReplyFramer, ReplyHead};
-pub use request::word_positions;
-pub use request::{write_command, write_header, write_word};
+pub use request::{
+    command_len, encode_command, word_positions, write_command, write_header, write_word,
+};
 pub use user_data::{unmarked, user_data, user_error};
 pub use words::{quote, split_words, split_words_until, word};

@@ -57,7 +57,7 @@ pub(super) fn push_bulk(out: &mut Vec<u8>, bytes: &[u8]) {
 
 /// The longest string for [`push_short_bulk`], and the room that this needs.
 const SHORT_BULK: usize = 32;
-const WINDOW: usize = 48;
+pub(super) const WINDOW: usize = 48;
 
 /// Whether [`push_short_bulk`] would not allocate.
 #[inline(always)]

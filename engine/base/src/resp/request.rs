@@ -3,12 +3,36 @@
 use alloc::vec::Vec;
 
 use super::Arg;
-use super::number_line::{push_bulk, push_number_line};
+use super::number_line::{WINDOW, push_bulk, push_number_line};
 
 /// Appends a request: an array of bulk strings.
 pub fn write_command(out: &mut Vec<u8>, words: &[&[u8]]) {
     write_header(out, words.len());
     words.iter().for_each(|word| write_word(out, word));
+}
+
+/// A request in a buffer of its own, which is allocated once.
+pub fn encode_command(words: &[&[u8]]) -> Vec<u8> {
+    let mut out = Vec::with_capacity(command_len(words) + WINDOW);
+    write_command(&mut out, words);
+    out
+}
+
+/// How many bytes [`write_command`] appends.
+#[inline]
+pub fn command_len(words: &[&[u8]]) -> usize {
+    let each = words.iter().map(|it| line_len(it.len()) + it.len() + 2);
+    line_len(words.len()) + each.sum::<usize>()
+}
+
+/// The length of a line with this number.
+#[inline]
+fn line_len(number: usize) -> usize {
+    match number {
+        0..10 => 4,
+        10..100 => 5,
+        _ => number.ilog10() as usize + 4,
+    }
 }
 
 /// Appends the header of a request; that many calls of [`write_word`] must follow.
@@ -26,11 +50,7 @@ pub fn write_word(out: &mut Vec<u8>, word: &[u8]) {
 /// Where each word is in what [`write_command`] appends.
 #[inline]
 pub fn word_positions(words: &[&[u8]]) -> impl ExactSizeIterator<Item = Arg> {
-    let line = |n: usize| match n {
-        0..10 => 4,
-        10..100 => 5,
-        _ => n.ilog10() + 4,
-    };
+    let line = |number| line_len(number) as u32;
     let mut next = line(words.len());
     words.iter().map(move |word| {
         let start = next + line(word.len());

@@ -121,7 +121,6 @@ pub(crate) fn timeout_ms(arg: &[u8]) -> Result<u64, CommandError> {
 
 /// Encodes a command in RESP, to execute it later; returns the positions of its arguments, too.
 pub fn keep(args: &[&[u8]]) -> (Box<[u8]>, Box<[Arg]>) {
-    let mut bytes = Vec::new();
-    crate::resp::write_command(&mut bytes, args);
+    let bytes = crate::resp::encode_command(args);
     (bytes.into(), crate::resp::word_positions(args).collect())
 }
