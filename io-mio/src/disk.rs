@@ -5,8 +5,8 @@
 //!      ◀── answers ──
 //! ```
 //!
-//! Appends to the append-only file do not go this way. Replies wait for them, so the loop makes them itself, as Redis does:
-//! that takes microseconds, while the thread may be in a sync or a snapshot for seconds.
+//! Replies wait for appends to the append-only file, so the loop mostly makes them itself, as Redis does: that takes
+//! microseconds, while the thread may be in a sync or a snapshot for seconds. A busy loop leaves large ones to an idle thread.
 //!
 //! Each side is woken only while it sleeps. The thread parks when it has nothing to do. The loop waits for events or,
 //! for a short time while replies wait for a sync, for the thread.
@@ -29,6 +29,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
+/// An append of this many bytes takes longer than waking the thread.
+const LARGE_APPEND: usize = 32 << 10;
+
 /// The result of a request.
 pub(crate) type Answer = Result<DiskReply, DiskError>;
 
@@ -43,6 +46,8 @@ pub(crate) struct DiskThread {
     answers: VecDeque<Answered>,
     /// Number of unanswered requests. While there are none, nobody wakes the loop.
     in_flight: usize,
+    /// The last append that went to the thread, until it is answered.
+    last_append: Option<OpId>,
 }
 
 /// A request that has been executed.
@@ -92,7 +97,15 @@ impl DiskThread {
             next: Vec::new(),
             answers: VecDeque::new(),
             in_flight: 0,
+            last_append: None,
         })
+    }
+
+    /// Whether an [append](DiskRequest::is_append) has to be a request: it must follow another, or the loop is busy and gains
+    /// by that.
+    pub(crate) fn takes_append(&self, data: &[Bytes], is_loop_busy: bool) -> bool {
+        let is_large = || data.iter().map(Bytes::len).sum::<usize>() >= LARGE_APPEND;
+        self.last_append.is_some() || is_loop_busy && self.in_flight == 0 && is_large()
     }
 
     /// Performs an [append](DiskRequest::is_append) on this thread. Also returns how long that took.
@@ -103,6 +116,9 @@ impl DiskThread {
 
     /// Adds a request, which is sent with the next [`submit`](DiskThread::submit).
     pub(crate) fn request(&mut self, op: OpId, request: DiskRequest) {
+        if request.is_append() {
+            self.last_append = Some(op);
+        }
         self.next.push((op, request));
         self.in_flight += 1;
     }
@@ -124,6 +140,7 @@ impl DiskThread {
         }
         let next = self.answers.pop_front()?;
         self.in_flight -= 1;
+        self.last_append.take_if(|op| *op == next.op);
         Some(next)
     }
 
@@ -273,6 +290,26 @@ mod tests {
                 last = op;
             }
         }
+    }
+
+    #[test]
+    fn the_thread_takes_a_large_append_only_when_idle_and_then_all_until_that_is_answered() {
+        let (mut disk, _poll, _dir) = start();
+        let [small, large] = [1, LARGE_APPEND].map(|len| vec![Bytes::from(vec![0; len])]);
+        let finish = |disk: &mut DiskThread, op| {
+            disk.request(OpId(op), DiskRequest::Sync { file: FILE });
+            disk.submit();
+            while !disk.await_sync(Duration::from_secs(60)) {}
+        };
+        assert!(disk.takes_append(&large, true));
+        assert!(!disk.takes_append(&large, false) && !disk.takes_append(&small, true));
+        let (file, data) = (FileId(5), large.clone());
+        disk.request(OpId(1), DiskRequest::Write { file, data });
+        finish(&mut disk, 2);
+        assert!(disk.takes_append(&small, false), "it must not overtake");
+        assert!(disk.answer().is_some());
+        assert!(!disk.takes_append(&large, true), "it would wait for a sync");
+        assert!(disk.answer().is_some() && disk.takes_append(&large, true));
     }
 
     #[test]

@@ -659,7 +659,7 @@ impl Server {
             Effect::Disk {
                 op,
                 request: DiskRequest::Write { file, data },
-            } if file.is_increment() => {
+            } if file.is_increment() && !self.disk.takes_append(&data, self.threads.in_use()) => {
                 let ((result, took), now) = (self.disk.append(file, &data), self.clock.last());
                 self.report_slow(now, Work::Disk, took);
                 // (Two files are written at the start of a rewrite.)
