@@ -39,7 +39,7 @@ pub(crate) const REACH_BYTES: usize = 24;
 /// The version in the headers that this program writes. A file of calls with this version is played exactly; any other from
 /// its changes, or else with a stand-in for the runtime. So the number after the `+` rises when, between releases, the engine
 /// comes to ask other things of the disk or to reply differently.
-pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+14");
+pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+15");
 
 /// The versions that are played with [`Engine::keep_earlier_pace`](reprise_engine::Engine::keep_earlier_pace).
 pub(crate) const EARLIER_PACE: [&str; 4] = ["0.1.0", "0.1.0+1", "0.1.0+2", "0.1.0+3"];
@@ -62,8 +62,9 @@ const KEPT_BYTES: usize = 2 << 20;
 /// The bit in the kind of a block that is not compressed.
 const PLAIN: u8 = 0x80;
 
-/// After a block that lost less than a third of its size, this many bytes of its kind are not compressed.
+/// After a block that lost less than a third of its size, this many bytes of its kind are not compressed. Then a sample decides.
 const PLAIN_BYTES: usize = 1 << 20;
+const SAMPLE_BYTES: usize = 32 << 10;
 
 /// A smaller block says nothing about the next ones.
 const TELLING_BYTES: usize = 8 << 10;
@@ -216,8 +217,8 @@ pub(crate) fn reach(unix_us: u64, size: u64) -> Vec<u8> {
 pub(crate) struct Encoder {
     /// The last blocks, and then room.
     buffer: Vec<u8>,
-    /// For each kind, how many bytes are not compressed before that is tried again.
-    plain_bytes: [usize; KINDS.len()],
+    /// For each kind that has not shrunk, how many bytes are not compressed before that is tried again.
+    plain_bytes: [Option<usize>; KINDS.len()],
 }
 
 impl Encoder {
@@ -258,19 +259,35 @@ impl Encoder {
 
     /// `None` if that is not worth its time.
     fn compress(&mut self, kind: Kind, content: &[u8]) -> Option<&[u8]> {
-        let plain_bytes = &mut self.plain_bytes[kind as usize];
-        if *plain_bytes > 0 || matches!(kind, Kind::Index | Kind::Table) {
-            *plain_bytes = plain_bytes.saturating_sub(content.len());
-            return None;
+        match &mut self.plain_bytes[kind as usize] {
+            _ if matches!(kind, Kind::Index | Kind::Table) => return None,
+            Some(left @ 1..) => {
+                *left = left.saturating_sub(content.len());
+                return None;
+            }
+            Some(0) if content.len() > 2 * SAMPLE_BYTES => {
+                self.try_lz4(kind, &content[content.len() / 2..][..SAMPLE_BYTES]);
+                if self.plain_bytes[kind as usize].is_some() {
+                    return None;
+                }
+            }
+            _ => {}
         }
+        let stored = self.try_lz4(kind, content);
+        (stored < content.len()).then(|| &self.buffer[..stored])
+    }
+
+    /// Compresses to the buffer, notes whether that pays, and returns the size.
+    fn try_lz4(&mut self, kind: Kind, content: &[u8]) -> usize {
         let needed = lz4_flex::block::get_maximum_output_size(content.len());
         self.buffer.resize(needed.max(self.buffer.len()), 0);
         let stored = lz4_flex::block::compress_into(content, &mut self.buffer);
         let stored = stored.expect("room for the worst");
-        if content.len() >= TELLING_BYTES && stored > content.len() / 3 * 2 {
-            *plain_bytes = PLAIN_BYTES;
+        if content.len() >= TELLING_BYTES {
+            let is_futile = stored > content.len() / 3 * 2;
+            self.plain_bytes[kind as usize] = is_futile.then_some(PLAIN_BYTES);
         }
-        (stored < content.len()).then(|| &self.buffer[..stored])
+        stored
     }
 }
 
@@ -533,5 +550,23 @@ impl Blocks {
         }
         let bytes = &self.window[known.unwrap_or(0) as usize..];
         Ok(&bytes[..len.min(bytes.len())])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn compression_pauses_for_random_bytes_and_resumes_after_them() {
+        const BLOCK: usize = PLAIN_BYTES / 4;
+        let words = (0..BLOCK / 8).map(|n| xxh3_64(&n.to_le_bytes()));
+        let random = Vec::from_iter(words.flat_map(u64::to_le_bytes));
+        let (mut encoder, text) = (Encoder::default(), vec![b'x'; BLOCK]);
+        let mut shrinks = |block: &[u8]| encoder.compress(Kind::Changes, block).is_some();
+        assert!(shrinks(&text));
+        assert!((0..6).all(|_| !shrinks(&random)));
+        let later = [(); 6].map(|()| shrinks(&text));
+        assert_eq!(later, [false, false, false, false, true, true]);
     }
 }
