@@ -53,7 +53,14 @@ fn a_node_that_knows_only_some_slots_gives_no_partial_result() {
     until(SOON, "it has heard of these slots", || {
         (new.ok("CLUSTER INFO").text()).contains("cluster_slots_assigned:100\r")
     });
-    for query in ["TS.QUERYINDEX a=b", "FT.SEARCH i *"] {
+    new.ok("CONFIG SET cluster-forward yes");
+    for query in [
+        "TS.QUERYINDEX a=b",
+        "FT.SEARCH i *",
+        "KEYS *",
+        "DBSIZE",
+        "FLUSHALL",
+    ] {
         assert_eq!(new.run(query).text(), "CLUSTERDOWN The cluster is down");
     }
     owner.ok("CLUSTER ADDSLOTSRANGE 100 16383");

@@ -139,7 +139,7 @@ impl Engine {
                     | Pending::ConfigSet
                     | Pending::History
                     | Pending::StateFile => is_patient,
-                    Pending::Forwarded => is_patient && state.forwarding.relays.works_for(conn),
+                    Pending::Forwarded => is_patient && state.forwarding.works_for(conn),
                     Pending::Cluster | Pending::Group | Pending::Shutdown => false,
                 },
                 Some(Blocked::Postponed(..)) => {
@@ -165,10 +165,10 @@ impl Engine {
             && (clients.get(conn)).is_some_and(|session| session.is_held_up)
     }
 
-    /// Whether a client has sent enough for the next time that its requests go to the leader of our group.
+    /// Whether a client has sent enough behind a request that is being forwarded.
     #[inline]
-    pub(crate) fn has_relay_backlog(&self, conn: ConnId) -> bool {
-        self.state.forwarding.relays.works_for(conn)
+    pub(crate) fn has_forwarding_backlog(&self, conn: ConnId) -> bool {
+        self.state.forwarding.works_for(conn)
             && (self.state.sessions.clients.get(conn)).is_some_and(|s| s.query.len() >= BATCH_BYTES)
     }
 

@@ -23,8 +23,10 @@ use crate::data::stats::Stats;
 use crate::data::waiting::keep;
 use crate::executor::state::view::view;
 use crate::face::Now;
+use crate::features::forwarding::sharing;
 use crate::features::forwarding::state::Forwarding;
 use crate::features::long_commands::LongWork;
+use crate::features::long_commands::state::abandon_begun;
 use crate::features::memory::client_memory::Closing;
 use crate::features::memory::evict::Eviction;
 use crate::features::memory::unread_replies::LargeReads;
@@ -193,6 +195,11 @@ fn stop(
 ) -> Gated {
     match verdict {
         Verdict::Pass => return Gated::Passed,
+        Verdict::Later(_) if sharing::has_followers(session, command) => {
+            session.is_held_up = false;
+            session.out.error(sharing::WOULD_WAIT);
+            finish_refusal(state, session, start);
+        }
         Verdict::Later(until) => state.sessions.postpone(session, until),
         Verdict::Forward => return Gated::Forward(number),
         Verdict::Redirect(error) if command.is(flag::EXEC) => {
@@ -393,12 +400,31 @@ pub(crate) fn call(
     let start = session.out.position();
     execute(state, session, now, number, command, request);
     if state.keyspace.long.begun.is_some()
-        && !(LargeReads!(state).admit(session, now, (number, start))
-            && long_commands::begin(&mut LongWork!(state), session, number, request.args))
+        && !begin_steps(state, session, now, (number, start), request.args)
     {
         return;
     }
     after_call(state, session, now, (number, command), request.args);
+}
+
+/// Lets a command go on in steps whose reply begins at `start`. False if it is not to be counted now.
+#[cold]
+fn begin_steps(
+    state: &mut ServerState,
+    session: &mut Session,
+    now: Now,
+    (number, start): (usize, u64),
+    args: &[&[u8]],
+) -> bool {
+    let command = state.index.all()[number];
+    if sharing::has_followers(session, command) && !command.may_write() {
+        abandon_begun(&mut state.keyspace);
+        session.out.truncate(start);
+        session.out.error(sharing::WOULD_WAIT);
+        return false;
+    }
+    LargeReads!(state).admit(session, now, (number, start))
+        && long_commands::begin(&mut LongWork!(state), session, number, args)
 }
 
 /// Counts a command and shows it to monitors; blocks its session if it has not ended.

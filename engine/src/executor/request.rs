@@ -225,9 +225,8 @@ pub(crate) fn queued_requests<'a>(
 }
 
 /// Puts requests in front of those that a session has buffered.
-pub(crate) fn put_in_front(session: &mut Session, mut requests: Vec<u8>) {
-    requests.extend_from_slice(&session.query);
-    session.query = requests;
+pub(crate) fn put_in_front(session: &mut Session, requests: Vec<u8>) {
+    session.query.prepend(requests);
     forget_partial(session);
 }
 

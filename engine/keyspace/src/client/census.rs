@@ -129,7 +129,7 @@ mod tests {
             let id = clients.take_id();
             let conn = ConnId::accepted(n, 0);
             let mut session = Session::new(id, conn, Listener::Tcp, ip(), ip(), Now::default());
-            session.query.reserve_exact(n as usize % 77);
+            session.query = alloc::vec::Vec::with_capacity(n as usize % 77).into();
             session.set(alert::REPLICA, n % 7 == 0);
             clients.add(session);
         }

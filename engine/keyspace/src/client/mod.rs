@@ -6,6 +6,7 @@ mod events;
 pub mod fieldsets;
 mod invariants;
 pub mod limits;
+mod query;
 mod reply_wait;
 mod session;
 mod subscriptions;
@@ -24,6 +25,7 @@ pub use blocked::{Blocked, Holder, Pending, Until};
 pub use census::Census;
 pub use events::{KeyEvent, KeyEvents, NotifiedKey, Publication};
 pub use invariants::check_indexes;
+pub use query::QueryBuffer;
 pub use reply_wait::ReplyWait;
 pub use session::{Multi, Queued, ReplyMode, Session, WaitCondition, alert};
 pub use subscriptions::{Channels, Scope, Subscriptions};
@@ -344,7 +346,7 @@ impl Clients {
         while let Some(conn) = self.ready[0].pop_front() {
             if let Some(session) = self.get_mut(conn) {
                 session.queued = false;
-                if session.out.sendable() > 0 {
+                if session.out.sendable() > 0 && !session.gathers_replies {
                     return Some(conn);
                 }
             }

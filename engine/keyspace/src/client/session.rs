@@ -3,12 +3,12 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use super::ReplyWait;
 use super::blocked::Blocked;
 use super::subscriptions::Subscriptions;
 use super::tracking;
 use super::watch::Watched;
 use super::weights::Weight;
+use super::{QueryBuffer, ReplyWait};
 use crate::acl::{Acl, LimitedUser, UserId};
 use crate::changes::Author;
 use crate::face::{Address, ConnId, Listener, Now};
@@ -160,8 +160,8 @@ pub struct Session {
     pub commands: u64,
     /// Output to be sent.
     pub out: Output,
-    /// The query buffer: an incomplete request, or requests received while blocked.
-    pub query: Vec<u8>,
+    /// Requests that are not executed yet.
+    pub query: QueryBuffer,
     /// The parser's state for the incomplete request at the start of `query`.
     pub partial: Partial,
     /// The complete arguments of that request.
@@ -184,6 +184,8 @@ pub struct Session {
     pub no_touch: bool,
     /// Whether the session is in the queue of connections with output.
     pub(super) queued: bool,
+    /// The session's output is not sent now: the reply to a forwarded request of the same pipeline is about to follow.
+    pub gathers_replies: bool,
 
     // What most requests do not touch.
     /// The listener that accepted it.
@@ -246,6 +248,8 @@ pub struct Session {
     pub acts_for_client: bool,
     /// The session is another node, which forwards the commands of this client. Logs and recordings name that one.
     pub author: Option<Box<Author>>,
+    /// The session is another node, and commands of its other clients follow the current one.
+    pub is_shared: bool,
     /// The session has sent writes that were forwarded, since its last WAIT.
     pub has_forwarded_writes: bool,
     /// All flags of the commands in the last transaction; for a script's session, of its commands so far.
@@ -308,7 +312,7 @@ impl Session {
             needs_password: false,
             db: 0,
             out: Output::default(),
-            query: Vec::new(),
+            query: QueryBuffer::default(),
             partial: Partial::default(),
             partial_args: Vec::new(),
             multi: None,
@@ -338,6 +342,7 @@ impl Session {
             repeats_request: false,
             acts_for_client: false,
             author: None,
+            is_shared: false,
             has_forwarded_writes: false,
             transaction_flags: 0,
             is_held_up: false,
@@ -353,6 +358,7 @@ impl Session {
             pipelined: 0,
             pipelines: 0,
             queued: false,
+            gathers_replies: false,
             weight: Weight::default(),
         }
     }
@@ -471,7 +477,7 @@ impl Session {
 
     /// Whether the socket has not accepted all offered output yet.
     pub fn is_slow(&self) -> bool {
-        !self.queued && self.out.sendable() > 0
+        !self.queued && !self.gathers_replies && self.out.sendable() > 0
     }
 
     /// Used and free bytes of the query buffer (`qbuf` and `qbuf-free` in CLIENT LIST). Bytes before an incomplete
@@ -482,7 +488,7 @@ impl Session {
         let waiting = self.query.len().saturating_sub(before);
         (
             waiting + self.request_bytes,
-            self.query.capacity() - self.query.len(),
+            self.query.capacity() - self.query.written_bytes(),
         )
     }
 
@@ -491,7 +497,7 @@ impl Session {
     fn query_memory(&self) -> usize {
         match self.query.capacity() {
             small if small <= SMALL => small,
-            large => large.min(self.query.len().next_multiple_of(PAGE)),
+            large => large.min(self.query.written_bytes().next_multiple_of(PAGE)),
         }
     }
 

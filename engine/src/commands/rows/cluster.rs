@@ -94,9 +94,9 @@ static CLUSTER: &[Command] = &commands! {
     "cluster|call" -4 [NOSCRIPT NO_MULTI STALE] [SLOW DANGEROUS] [] ["nondeterministic_output"] Server(node_call::in_cluster)
         => "0.1.0" "cluster" "O(1), and that of the command." "Sends another node a command that concerns it, such as INFO."
         "node-id command [arg [arg ...]]";
-    "cluster|author" 7 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED SKIP_SLOWLOG] [ADMIN SLOW DANGEROUS] [] [] Server(node_call::author)
+    "cluster|author" 8 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED SKIP_SLOWLOG] [ADMIN SLOW DANGEROUS] [] [] Server(node_call::author)
         => "0.2.0" "cluster" "O(1)" "Used between nodes: names the client whose commands are forwarded."
-        "id protocol address name user" flag "syscmd";
+        "id protocol address name user sharing" flag "syscmd";
     "cluster|users" -4 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [FROM_MEMBER] Server(settings::users)
         => "0.2.0" "cluster" "O(N) with N users." "Used between nodes, to exchange the users that commands have set."
         "node-id summary [record]" flag "syscmd";

@@ -6,6 +6,7 @@
 
 use alloc::vec::Vec;
 use core::mem;
+use core::ops::Range;
 use smallvec::SmallVec;
 
 use super::{ADOPT_MIN_BYTES, Turn};
@@ -66,6 +67,8 @@ pub(super) struct Source {
     pub(super) partial_args: Vec<Arg>,
     /// No more requests of this connection are executed in this turn.
     pub(super) halted: bool,
+    /// The most requests for the next batch. After a wait it begins small: the next request may well have to wait, too.
+    lookahead: usize,
 }
 
 /// Where the bytes are.
@@ -179,29 +182,27 @@ impl Turn<'_> {
                 continue;
             }
             if session.query.is_empty() {
-                self.scratch.sources.push(Source::new(
-                    session,
-                    Origin::Read(i as u32),
-                    bytes.len(),
-                ));
+                let source = Source::new(session, Origin::Read(i as u32), 0..bytes.len());
+                self.scratch.sources.push(source);
             } else {
-                let mut kept = mem::take(&mut session.query);
+                let (mut kept, start) = session.query.take();
                 let need = kept.len() + bytes.len();
                 if need > kept.capacity() {
-                    let room = capacity_for_word(&session.partial, need);
+                    let room = capacity_for_word(&session.partial, need).filter(|_| start == 0);
                     kept.reserve_exact(room.unwrap_or_else(|| buffer_capacity(need)) - kept.len());
                 }
                 kept.extend_from_slice(bytes);
-                if kept.len() as u64 > state.config.client_query_buffer_limit {
-                    Closing!(state).close_for_query(conn, &kept, now);
+                let requests = &kept[start..];
+                if requests.len() as u64 > state.config.client_query_buffer_limit {
+                    Closing!(state).close_for_query(conn, requests, now);
                     continue;
                 }
-                if login::is_flood(&state.acl, session, &kept) {
+                if login::is_flood(&state.acl, session, requests) {
                     // (Its first bytes are not logged: they may be a mistyped password.)
                     Closing!(state).close_for_query(conn, b"", now);
                     continue;
                 }
-                let source = Source::kept(session, kept);
+                let source = Source::kept(session, kept, start);
                 self.scratch.sources.push(source);
             }
             state.sessions.clients.weigh(conn);
@@ -211,11 +212,19 @@ impl Turn<'_> {
             let Some(session) = state.sessions.clients.get_mut(conn) else {
                 continue;
             };
+            let has_waited = session.is_held_up;
             session.is_held_up &= !session.runs();
             if session.runs() && !session.query.is_empty() {
-                let kept = mem::take(&mut session.query);
-                let source = Source::kept(session, kept);
+                let (kept, start) = session.query.take();
+                let mut source = Source::kept(session, kept, start);
+                if has_waited {
+                    source.lookahead = 1;
+                }
                 self.scratch.sources.push(source);
+            }
+            // The reply to a forwarded request has waited for this turn, to leave with the next ones.
+            if mem::take(&mut session.gathers_replies) {
+                state.sessions.clients.queue_output(conn);
             }
         }
         if let Some(tickets) = state.sessions.take_first_in_turn() {
@@ -325,6 +334,10 @@ impl Turn<'_> {
             });
             if scratch.batch.requests.len() == BATCH || limits.unauthenticated {
                 break Decode::More;
+            }
+            if scratch.batch.requests.len() - earlier == source.lookahead {
+                source.lookahead *= 2;
+                break Decode::EndBatch;
             }
         };
         (scratch.batch).hash_keys(earlier, all, &state.keyspace.store, db);
@@ -488,23 +501,24 @@ enum Decode {
 }
 
 impl Source {
-    fn kept(session: &mut Session, kept: Vec<u8>) -> Source {
-        let bytes = kept.len();
-        Source::new(session, Origin::Kept(kept.into()), bytes)
+    fn kept(session: &mut Session, kept: Vec<u8>, start: usize) -> Source {
+        let requests = start..kept.len();
+        Source::new(session, Origin::Kept(kept.into()), requests)
     }
 
     #[inline]
-    fn new(session: &mut Session, origin: Origin, bytes: usize) -> Source {
-        session.request_bytes = bytes;
+    fn new(session: &mut Session, origin: Origin, requests: Range<usize>) -> Source {
+        session.request_bytes = requests.len();
         Source {
             conn: session.conn,
             origin,
-            decoded: 0,
+            decoded: requests.start,
             requests: 0,
-            done: 0,
+            done: requests.start,
             partial: mem::take(&mut session.partial),
             partial_args: mem::take(&mut session.partial_args),
             halted: false,
+            lookahead: BATCH,
         }
     }
 }

@@ -15,7 +15,7 @@ mod transaction;
 use alloc::vec::Vec;
 use core::mem;
 
-use crate::client::alert;
+use crate::client::{QueryBuffer, alert};
 use crate::engine::Engine;
 use crate::executor::handle::Executor;
 use crate::executor::server_state::Conditions;
@@ -268,13 +268,15 @@ impl<'a> Turn<'a> {
                 session.partial_args = source.partial_args;
             }
             session.query = match source.origin {
-                Origin::Kept(kept) if source.done == 0 => kept.into_vec(),
+                Origin::Kept(kept) if source.done == 0 || source.halted && kept.is_unique() => {
+                    QueryBuffer::rest_of(kept.into_vec(), source.done)
+                }
                 origin => {
                     let rest = &origin.bytes(self.reads)[source.done..];
                     let room = batch::capacity_for_word(&session.partial, rest.len());
                     let mut query = Vec::with_capacity(room.unwrap_or(rest.len()));
                     query.extend_from_slice(rest);
-                    query
+                    query.into()
                 }
             };
             state.sessions.clients.weigh(source.conn);

@@ -29,6 +29,14 @@ pub(crate) enum Uses {
     More,
 }
 
+impl Command {
+    /// Whether the command is on data, and its time hardly depends on that.
+    pub(crate) fn is_quick(&self) -> bool {
+        matches!(self.handler, Handler::Data(_))
+            && (self.is(flag::FAST) || self.has(Properties::QUICK))
+    }
+}
+
 impl Shape {
     pub(crate) fn of(command: &Command) -> Shape {
         let has = |property, needs| if command.has(property) { needs } else { 0 };
@@ -48,8 +56,7 @@ impl Shape {
         Shape {
             key: command.first_key().unwrap_or(0) as u8,
             element: command.element().map_or(0, |(_, element)| element as u8),
-            is_quick: matches!(command.handler, Handler::Data(_))
-                && (command.is(flag::FAST) || command.has(Properties::QUICK)),
+            is_quick: command.is_quick(),
             uses,
         }
     }

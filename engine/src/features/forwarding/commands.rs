@@ -21,7 +21,8 @@ use crate::features::recording::authors::{self, NAME_BYTES};
 use crate::features::slot_moves::commands::NOT_ALL_RIGHTS;
 use crate::value::number::parse_i64;
 
-/// `CLUSTER AUTHOR id RESP | MEMCACHED address name user`, which a node sends ahead of each command of a client. It gives no rights.
+/// `CLUSTER AUTHOR id RESP | MEMCACHED address name user ALONE | SHARED`, which a node sends ahead of each command of a client.
+/// It gives no rights. The last word says whether the command [shares](super::sharing) the connection.
 pub(crate) fn author(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     cluster::cluster_and_session(s)?;
     if s.session.is(alert::LIMITED) && !s.session.acts_for_client {
@@ -32,6 +33,11 @@ pub(crate) fn author(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let protocol = match args[3] {
         b"RESP" => Protocol::Resp,
         b"MEMCACHED" => Protocol::Memcached,
+        _ => return Err(CommandError::SYNTAX),
+    };
+    s.session.is_shared = match args[7] {
+        b"ALONE" => false,
+        b"SHARED" => true,
         _ => return Err(CommandError::SYNTAX),
     };
     let [address, name, user] =

@@ -3,6 +3,7 @@
 //! A command becomes one or more parts (`plan`), each for a slot or a shard. They are sent in rounds (`request`): all
 //! parts for one node on one connection of a pool, and again in the next round if that node redirects or cannot serve
 //! yet. Parts for this node take the same way, so they pass the same gates. The client is blocked meanwhile.
+//! Short commands of different clients go together ([`sharing`]).
 //!
 //! The members of a group pass whole clients on to their [`leader`], where they have [`remote`] sessions.
 
@@ -16,6 +17,7 @@ mod plan;
 pub(crate) mod query;
 pub(crate) mod remote;
 mod request;
+pub(crate) mod sharing;
 mod spread;
 pub(crate) mod state;
 mod subscribers;
@@ -23,6 +25,7 @@ pub(crate) mod sweep;
 #[cfg(test)]
 pub(crate) mod tests;
 
+use alloc::boxed::Box;
 use bytes::Bytes;
 use reprise_keyspace::module::query::Scope;
 
@@ -46,6 +49,9 @@ use state::{Forwarding, Gathering, Request};
 
 /// How often at most requests are looked at that wait for time, in microseconds.
 const PERIOD_US: u64 = 10_000;
+
+/// Earlier replies of a pipeline wait for that of a short command, for one period at most, while they have fewer bytes.
+const GATHERED_BYTES: u64 = 16 << 10;
 
 /// Takes over a request that the gates have not let pass, since its keys are elsewhere, or it needs the leader.
 #[cold]
@@ -117,15 +123,19 @@ pub(crate) fn begin(
     session.begin_pending(Pending::Forwarded);
     let forwarding = &mut state.forwarding;
     forwarding.commands += 1;
-    forwarding.requests.insert(session.conn, request);
+    if request.is_short && (1..GATHERED_BYTES).contains(&session.out.pending()) {
+        session.gathers_replies = true;
+        forwarding.look_again_at(now.mono_us + PERIOD_US);
+    }
+    forwarding.requests.insert(session.conn, Box::new(request));
     forwarding.new.push(session.conn);
     Ok(())
 }
 
-/// A client has left. Its connections to other nodes are closed, which ends a command that blocks there.
+/// A client has left.
 pub(crate) fn forget(forwarding: &mut Forwarding, calls: &mut Calls, conn: ConnId) {
-    if let Some(request) = forwarding.requests.remove(&conn) {
-        request.abandon(forwarding, calls);
+    if let Some(mut request) = forwarding.requests.remove(&conn) {
+        request.abandon(forwarding, calls, conn);
     }
     if let Some(call) = forwarding.node_calls.remove(&conn) {
         calls.close(call.lease.call);
@@ -142,13 +152,20 @@ pub(crate) fn advance(state: &mut ServerState, now: Now, woken: &[ConnId]) {
     spread::advance(&mut Spread!(state), now);
     let forwarding = &mut state.forwarding;
     let mut clients = core::mem::take(&mut forwarding.new);
-    clients.extend(woken.iter().filter_map(|call| forwarding.owners.get(call)));
+    clients.extend(
+        woken
+            .iter()
+            .flat_map(|call| forwarding.queues.clients(*call)),
+    );
     forwarding.pool.drop_ended(&mut state.calls, woken);
     if now.mono_us >= forwarding.next_us {
         forwarding.pool.drop_idle(&mut state.calls, now);
         forwarding.next_us = now.mono_us + PERIOD_US * 10;
         forwarding.has_retries = false;
-        clients = forwarding.requests.keys().copied().collect();
+        for &conn in forwarding.requests.keys() {
+            clients.push(conn);
+            stop_gathering(&mut state.sessions.clients, conn);
+        }
     }
     for conn in clients {
         let Some(mut request) = state.forwarding.requests.remove(&conn) else {
@@ -162,7 +179,7 @@ pub(crate) fn advance(state: &mut ServerState, now: Now, woken: &[ConnId]) {
             random: &mut state.keyspace.random,
         };
         if let Some(ended) = request.advance(cx, now, conn) {
-            request.abandon(cx.forwarding, cx.calls);
+            request.abandon(cx.forwarding, cx.calls, conn);
             match ended {
                 Answer::Reply(reply) => answer(&mut state.sessions.clients, conn, &reply),
                 Answer::Parts(gathering) => merge_query(state, now, conn, *gathering),
@@ -176,6 +193,14 @@ pub(crate) fn advance(state: &mut ServerState, now: Now, woken: &[ConnId]) {
         }
         forwarding.requests.insert(conn, request);
     }
+    state.forwarding.queues.end_turn();
+}
+
+/// Sends a client's replies that have waited for the next one.
+fn stop_gathering(clients: &mut Clients, conn: ConnId) {
+    if (clients.get_mut(conn)).is_some_and(|it| core::mem::take(&mut it.gathers_replies)) {
+        clients.queue_output(conn);
+    }
 }
 
 fn answer(clients: &mut Clients, conn: ConnId, reply: &Bytes) {
@@ -184,9 +209,13 @@ fn answer(clients: &mut Clients, conn: ConnId, reply: &Bytes) {
     };
     session.blocked = None;
     write_reply(&mut session, reply);
-    clients.put(session);
-    clients.queue_output(conn);
-    clients.resume(conn);
+    // In a pipeline, the reply waits at least for the next turn.
+    let has_more = !session.query.is_empty();
+    (session.is_held_up, session.gathers_replies) = (has_more, has_more);
+    clients.put_with_output(session);
+    if has_more {
+        clients.resume(conn);
+    }
 }
 
 /// Passes on a reply, which waits for nothing here.

@@ -9,7 +9,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::state::NodeCall;
-use super::state::pool::Identity;
+use super::state::pool::{Identity, Sharing, introduce};
 use super::{answer, plan};
 use crate::acl::Acl;
 use crate::client::{Pending, Session};
@@ -53,7 +53,8 @@ pub(crate) fn begin(
     };
     let lease = (cx.forwarding.pool).lease(cx.calls, config, peer, &identity);
     if cx.cluster.is_some() {
-        lease.introduce(cx.calls, &authors::author(cx.acl, session));
+        let author = authors::author(cx.acl, session);
+        introduce(cx.calls, lease.call, &author, Sharing::Alone);
     }
     cx.calls.send(lease.call, words);
     let deadline_us = now.mono_us + u64::from(timeout_ms) * 1000;

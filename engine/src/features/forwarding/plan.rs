@@ -10,9 +10,10 @@ use super::gate::{CROSS_SLOT, division, merge_by_tips, not_in_transaction};
 use super::state::cursors::Cursors;
 use super::state::sweep::Sweep;
 use super::state::{Defining, Gathering, Merge, Part, Target};
-use super::{define, query};
+use super::{define, query, sharing};
 use crate::client::{Multi, Session};
-use crate::cluster::{Cluster, slot_of};
+use crate::cluster::{Cluster, SLOTS, slot_of};
+use crate::config::Config;
 use crate::data::error::CommandError;
 use crate::data::keyspace::Keyspace;
 use crate::executor::state::view::view;
@@ -20,7 +21,7 @@ use crate::executor::table::{Command, Index, Properties, flag, tip};
 use crate::features::forwarding::state::Forwarding;
 use crate::features::scripting::state::Scripts;
 use crate::random::Random;
-use crate::resp::{RawReply, write_command, write_word};
+use crate::resp::{RawReply, encode_command, write_command, write_word};
 use crate::store::Store;
 use crate::{registry, script};
 
@@ -29,6 +30,7 @@ view! {
     pub(super) struct Planning {
         reads {
             cluster: Option<Box<Cluster>>,
+            config: Config,
             forwarding: Forwarding,
             index: Index,
             keyspace: Keyspace,
@@ -47,6 +49,8 @@ pub(super) struct Plan {
     pub writes: bool,
     /// The command's reply may take any time.
     pub blocks: bool,
+    /// The command may [share](sharing) a connection.
+    pub is_short: bool,
     /// Further steps follow, for a command that changes definitions.
     pub defining: Option<Defining>,
 }
@@ -65,11 +69,9 @@ fn first_slot<'a>(
 }
 
 pub(super) fn part(target: Target, words: &[&[u8]]) -> Part {
-    let mut commands = Vec::new();
-    write_command(&mut commands, words);
     Part {
         target,
-        commands: commands.into(),
+        commands: encode_command(words).into(),
         count: 1,
         with_keys: 0,
         with_script: None,
@@ -89,6 +91,7 @@ pub(super) fn of(
         merge: Merge::Same,
         writes: command.flags & (flag::WRITE | flag::MAY_REPLICATE) != 0,
         blocks: command.flags & flag::BLOCKING != 0,
+        is_short: false,
         defining: None,
     };
     let watched = cx
@@ -97,6 +100,13 @@ pub(super) fn of(
         .get(&session.conn)
         .map(|watch| watch.slot);
     let slot = first_slot(command, args.len(), |i| args[i]);
+    // A node that has just joined may not have heard of all shards yet. Definitions reach the others later.
+    let served_slots = || {
+        let needs_all =
+            cx.config.cluster_require_full_coverage && !command.has(Properties::DEFINES);
+        let least = if needs_all { SLOTS } else { 1 };
+        (Some(query::served_slots(cluster)).filter(|slots| slots.len() >= least)).ok_or(DOWN)
+    };
     match division(command) {
         _ if command.is(flag::EXEC) => {
             let multi = session
@@ -125,10 +135,7 @@ pub(super) fn of(
             plan.merge = Merge::Scan;
         }
         _ if command.has(Properties::QUERY | Properties::DEFINES) => {
-            let slots = query::served_slots(cluster);
-            if slots.is_empty() {
-                return Err(DOWN);
-            }
+            let slots = served_slots()?;
             let defines = command.has(Properties::DEFINES);
             let gathering =
                 match defines && !deletes_keys(&cx.keyspace.store, session, command, args) {
@@ -140,7 +147,7 @@ pub(super) fn of(
         }
         _ if command.is(flag::ALL_SHARDS) => {
             let merge = merge_by_tips(command).unwrap_or(Merge::Concatenate);
-            let sweep = Sweep::new(cluster, args, merge).ok_or(DOWN)?;
+            let sweep = Sweep::new(args, merge, served_slots()?, cluster);
             plan.merge = Merge::Sweep(Box::new(sweep));
         }
         Some((step, merge)) => {
@@ -161,6 +168,7 @@ pub(super) fn of(
             plan.merge = if watches { Merge::Watch } else { Merge::Same };
         }
     }
+    plan.is_short = sharing::is_short(command, &plan);
     Ok(plan)
 }
 
@@ -196,9 +204,9 @@ pub(super) fn with_script(scripts: &Scripts, command: &Command, args: &[&[u8]]) 
     }
     let name = name_with_script(command);
     let script = scripts.cache.get(&script::sha_of(args[1])?)?;
-    let mut bytes = Vec::new();
-    write_command(&mut bytes, &[&[name, &script.body], &args[2..]].concat());
-    Some(bytes)
+    Some(encode_command(
+        &[&[name, &script.body], &args[2..]].concat(),
+    ))
 }
 
 /// The command that does the same as this one, but takes its script itself instead of the digest.

@@ -1,17 +1,19 @@
 //! One forwarded command: sends its parts in rounds, until each has its reply or the time is up.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use smallvec::SmallVec;
 
 use super::plan::{self, Plan, error};
 use super::query::Progress;
-use super::state::pool::{Identity, Lease};
+use super::state::pool::{Identity, Lease, Sharing, introduce};
+use super::state::queues::Route;
 use super::state::{Forwarding, Gathering, Leg, Merge, Part, Request, State, Target, Watch};
-use super::sweep;
+use super::{sharing, sweep};
 use crate::acl::Acl;
 use crate::client::Session;
 use crate::cluster::node::{Node, NodeId};
@@ -93,6 +95,7 @@ impl Request {
             writes: plan.writes && plan.defining.is_none(),
             defining: plan.defining,
             blocks: plan.blocks,
+            is_short: plan.is_short,
             identity: Identity::of(acl, session),
             author: authors::author(acl, session),
             legs: Vec::new(),
@@ -128,11 +131,17 @@ impl Request {
         self.next_us
     }
 
-    /// Closes its connections.
-    pub(super) fn abandon(self, forwarding: &mut Forwarding, calls: &mut Calls) {
-        let leases = self.legs.into_iter().map(|leg| leg.lease);
-        for lease in leases.chain(self.watch) {
-            forwarding.owners.remove(&lease.call);
+    /// Leaves its connections.
+    pub(super) fn abandon(
+        &mut self,
+        forwarding: &mut Forwarding,
+        calls: &mut Calls,
+        client: ConnId,
+    ) {
+        for leg in self.legs.drain(..) {
+            forwarding.queues.give_up(calls, leg.call, client);
+        }
+        if let Some(lease) = self.watch.take() {
             calls.close(lease.call);
         }
     }
@@ -177,21 +186,22 @@ impl Request {
         if self.merge == Merge::Abort {
             return Some(Answer::Reply(plan::aborted(self.identity.resp3)));
         }
-        let mut legs = core::mem::take(&mut self.legs).into_iter();
-        while let Some(mut leg) = legs.next() {
-            let result = self.read(cx, now, &mut leg);
-            if result.is_ok() && !leg.waiting.is_empty() {
-                self.legs.push(leg);
-                continue;
-            }
-            cx.forwarding.owners.remove(&leg.lease.call);
-            match result {
-                Ok(()) => self.release(cx, now, client, leg.lease),
+        let mut at = 0;
+        while at < self.legs.len() {
+            let mut leg = self.legs.remove(at);
+            match self.read(cx, now, client, &mut leg) {
+                Ok(()) if !leg.waiting.is_empty() => {
+                    self.legs.insert(at, leg);
+                    at += 1;
+                }
+                Ok(()) => {
+                    if let Some(lease) = cx.forwarding.queues.finish(cx.calls, leg.call) {
+                        self.release(cx, now, client, lease);
+                    }
+                }
                 Err(ended) => {
-                    cx.calls.close(leg.lease.call);
+                    cx.forwarding.queues.give_up(cx.calls, leg.call, client);
                     if let Some(reply) = self.on_ended(&leg, ended) {
-                        // For `abandon` to close.
-                        self.legs.extend(legs);
                         return Some(Answer::Reply(reply));
                     }
                 }
@@ -223,7 +233,7 @@ impl Request {
         }
         let Merge::Query(gathering) = &mut self.merge else {
             let replies = self.states.iter().map(|state| state.reply.clone());
-            let replies = replies.collect::<Option<Vec<Bytes>>>()?;
+            let replies = replies.collect::<Option<SmallVec<Bytes, 1>>>()?;
             let reply = plan::merge(&mut cx.forwarding.cursors, cx.random, &self.merge, &replies);
             return Some(Answer::Reply(reply.unwrap_or_else(plan::invalid_reply)));
         };
@@ -324,50 +334,35 @@ impl Request {
         self.rounds += 1;
         self.holds += u32::from(core::mem::take(&mut self.is_held));
         (self.sent_us, self.next_us) = (now.mono_us, None);
-        let mut by_node: BTreeMap<(NodeId, Peer), Vec<usize>> = BTreeMap::new();
-        for (index, state) in self
-            .states
-            .iter()
-            .enumerate()
-            .filter(|(_, s)| s.reply.is_none())
-        {
+        let mut by_node = SmallVec::<(&Node, usize), 1>::new();
+        for (index, state) in (self.states.iter().enumerate()).filter(|(_, s)| s.reply.is_none()) {
             match destination(cx.cluster, state) {
-                Some(node) => by_node
-                    .entry((node.id, Peer::of(node)))
-                    .or_default()
-                    .push(index),
+                Some(node) => by_node.push((node, index)),
                 None => {
                     self.obstacle = "its keys have no working owner".into();
                     self.quick_rounds = 0;
                 }
             }
         }
-        for ((node, peer), indexes) in by_node {
-            let is_usable = |lease: &mut Lease| {
-                lease.fits(&peer, &self.identity) && !cx.calls.has_ended(lease.call)
+        by_node.sort_by_key(|(node, _)| node.id);
+        for of_node in by_node.chunk_by(|a, b| a.0.id == b.0.id) {
+            let node = of_node[0].0;
+            let Some(call) = self.connect(cx, client, node) else {
+                return;
             };
-            let lease = match self.watch.take_if(is_usable) {
-                Some(lease) => lease,
-                None if self.is_watched => return,
-                None => (cx.forwarding.pool).lease(cx.calls, cx.config, peer, &self.identity),
-            };
-            lease.introduce(cx.calls, &self.author);
-            let mut waiting = VecDeque::new();
-            for index in indexes {
+            let mut waiting = VecDeque::with_capacity(of_node.len());
+            for &(_, index) in of_node {
                 let state = &mut self.states[index];
                 let asks = state.redirect.take().is_some_and(|(_, asks)| asks);
                 if asks {
-                    cx.calls
-                        .send_encoded(lease.call, Bytes::from_static(ASKING));
+                    cx.calls.send_encoded(call, Bytes::from_static(ASKING));
                 }
-                cx.calls
-                    .send_encoded(lease.call, state.part.commands.clone());
+                cx.calls.send_encoded(call, state.part.commands.clone());
                 waiting.push_back((index, state.part.count + usize::from(asks)));
             }
-            cx.forwarding.owners.insert(lease.call, client);
             self.legs.push(Leg {
-                lease,
-                node,
+                call,
+                node: node.id,
                 waiting,
                 early_error: None,
                 asks: 0,
@@ -375,10 +370,47 @@ impl Request {
         }
     }
 
+    /// The connection on which its commands go to a node. `None` if the one that watches its keys is gone.
+    fn connect(&mut self, cx: &mut Context<'_>, client: ConnId, node: &Node) -> Option<ConnId> {
+        let route = (self.is_short && self.rounds == 1).then_some(Route {
+            node: node.id,
+            writes: self.writes,
+        });
+        let queues = &mut cx.forwarding.queues;
+        if let Some(call) = route.and_then(|route| queues.join(route, &self.identity, client)) {
+            introduce(cx.calls, call, &self.author, Sharing::Later);
+            return Some(call);
+        }
+        let peer = Peer::of(node);
+        let is_usable = |lease: &mut Lease| {
+            lease.fits(&peer, &self.identity) && !cx.calls.has_ended(lease.call)
+        };
+        let lease = match self.watch.take_if(is_usable) {
+            Some(lease) => lease,
+            None if self.is_watched => return None,
+            None => (cx.forwarding.pool).lease(cx.calls, cx.config, peer, &self.identity),
+        };
+        // (Redis and Valkey would let the others wait.)
+        let (call, route) = (
+            lease.call,
+            route.filter(|_| cx.calls.takes_hints(lease.call)),
+        );
+        let sharing = route.map_or(Sharing::Alone, |_| Sharing::First);
+        introduce(cx.calls, call, &self.author, sharing);
+        queues.begin(lease, client, route);
+        Some(call)
+    }
+
     /// Reads the replies that have arrived on a connection.
-    fn read(&mut self, cx: &mut Context<'_>, now: Now, leg: &mut Leg) -> Result<(), Ended> {
+    fn read(
+        &mut self,
+        cx: &mut Context<'_>,
+        now: Now,
+        client: ConnId,
+        leg: &mut Leg,
+    ) -> Result<(), Ended> {
         while let Some((index, lacking)) = leg.waiting.front_mut() {
-            let Some(reply) = cx.calls.reply(leg.lease.call)? else {
+            let Some(reply) = cx.forwarding.queues.reply(cx.calls, leg.call, client)? else {
                 return self.check_patience(cx, now, leg);
             };
             *lacking -= 1;
@@ -414,7 +446,7 @@ impl Request {
 
     /// Gives up on a node that has failed, or does not answer in time.
     fn check_patience(&mut self, cx: &Context<'_>, now: Now, leg: &Leg) -> Result<(), Ended> {
-        let has_sent = cx.calls.has_sent(leg.lease.call);
+        let has_sent = cx.calls.has_sent(leg.call);
         let may_wait = self.blocks && has_sent;
         if may_wait && now.mono_us >= self.sent_us + HELD_US && self.holds < MOST_HOLDS {
             (self.deadline_us, self.is_held) = (deadline_us(cx.config, now), true);
@@ -455,7 +487,7 @@ impl Request {
         }
         self.obstacle = String::from_utf8_lossy(reason).into();
         state.redirect = redirection(cx.cluster, &self.obstacle);
-        if state.redirect.is_none() {
+        if state.redirect.is_none() && reason != sharing::WOULD_WAIT {
             self.quick_rounds = 0;
         }
     }

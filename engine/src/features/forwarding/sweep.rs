@@ -20,9 +20,9 @@ use alloc::format;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
+use super::plan;
 use super::state::sweep::{OpenSlot, Sweep};
 use super::state::{Merge, Part, State, Target};
-use super::{plan, query};
 use crate::cluster::node::NodeId;
 use crate::cluster::{Cluster, SLOTS, slot_of};
 use crate::resp::{Output, RawReply, write_command};
@@ -88,21 +88,20 @@ pub(super) enum Progress {
 }
 
 impl Sweep {
-    /// `None` if no slot has an owner.
-    pub(super) fn new(cluster: &Cluster, args: &[&[u8]], merge: Merge) -> Option<Sweep> {
+    /// A command that is to reach the keys of these slots.
+    pub(super) fn new(args: &[&[u8]], merge: Merge, slots: SlotSet, cluster: &Cluster) -> Sweep {
         let mut command = Vec::new();
         write_command(&mut command, args);
-        let sweep = Sweep {
+        Sweep {
             command: command.into(),
             merge,
-            left: query::served_slots(cluster),
+            left: slots,
             open: BTreeMap::new(),
             ready: shards(cluster).collect(),
             has_run: false,
             count: 0,
             names: Vec::new(),
-        };
-        (!sweep.left.is_empty()).then_some(sweep)
+        }
     }
 
     fn command_for(&self, node: NodeId) -> Part {

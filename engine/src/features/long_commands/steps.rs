@@ -22,7 +22,7 @@ use crate::features::memory::client_memory::Closing;
 use crate::features::memory::evict::{self, Eviction, Room};
 use crate::features::monitoring::logs::{Ended, is_large};
 use crate::features::tracking;
-use crate::resp::{Output, Partial};
+use crate::resp::Output;
 
 /// The number of commands that take turns. The others wait, since each of these has an incomplete result in memory.
 const AT_A_TIME: usize = 4;
@@ -297,9 +297,7 @@ fn execute_again(state: &mut ServerState, now: Now, call: &mut Call, dispatch: D
     }
     if session.is_postponed() {
         // The postponed request goes back in front of the session's others.
-        session.query.splice(..0, kept.bytes.iter().copied());
-        session.partial = Partial::default();
-        session.partial_args.clear();
+        crate::executor::request::put_in_front(&mut session, kept.bytes.to_vec());
     }
     if let Some(transaction) = &mut state.suspended.transaction {
         transaction.interrupted = true;

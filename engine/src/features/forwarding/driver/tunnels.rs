@@ -133,7 +133,7 @@ impl Engine {
             }
             Up::Requests(_) => {
                 session.bytes_in += tail.len() as u64;
-                session.query.extend_from_slice(tail);
+                session.query.append(tail);
                 clients.resume(conn);
             }
             Up::Profile(_, profile) => {

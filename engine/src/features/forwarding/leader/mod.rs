@@ -20,6 +20,7 @@ mod tests;
 pub(crate) mod tunnel;
 mod watches;
 
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::String;
@@ -80,7 +81,7 @@ fn open(state: &mut ServerState, session: &mut Session, now: Now, entry: Entry) 
         deadline_us: now.mono_us + command_timeout_us(&state.config),
     };
     session.begin_pending(Pending::Forwarded);
-    (state.forwarding.relays.by_client).insert(session.conn, relay);
+    (state.forwarding.relays.by_client).insert(session.conn, Box::new(relay));
     state.forwarding.new.push(session.conn);
 }
 

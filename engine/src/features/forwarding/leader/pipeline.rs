@@ -5,6 +5,7 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use smallvec::SmallVec;
 
 use super::memcached;
 use crate::acl::Acl;
@@ -27,7 +28,7 @@ use crate::features::group::state::GroupState;
 use crate::features::long_commands::state::KeptRequest;
 use crate::features::scripting::state::Scripts;
 use crate::replication::Replication;
-use crate::resp::{Decoded, Limits, Partial, decode, split_words};
+use crate::resp::{Arg, Decoded, Limits, Partial, decode, split_words};
 
 view! {
     /// What decides whether the next request of a pipeline goes to the leader, too.
@@ -135,14 +136,14 @@ pub(super) fn extend(cx: &Batching<'_>, session: &mut Session, relay: &mut Relay
             .map(|entry| entry.request.bytes().len())
             .sum(),
     );
-    let mut taken = 0;
+    let (mut taken, mut places) = (0, Vec::new());
     while taken < session.query.len().min(room)
         && relay.entries.len() < BATCH_REQUESTS
         && (relay.entries.back()).is_some_and(|last| !is_last(cx.index, last))
     {
         let next = match session.is(alert::MEMCACHED) {
             true => memcached::next_entry(cx.config, cx.pauses, session, &session.query[taken..]),
-            false => next_command(cx, session, &session.query[taken..]),
+            false => next_command(cx, session, &session.query[taken..], &mut places),
         };
         let Some((len, entry)) = next else {
             break;
@@ -151,21 +152,26 @@ pub(super) fn extend(cx: &Batching<'_>, session: &mut Session, relay: &mut Relay
         taken += len;
     }
     if taken > 0 {
-        session.query = session.query[taken..].to_vec();
+        session.query.consume(taken);
         forget_partial(session);
     }
 }
 
-/// The request at the start of `bytes` with its length, if the gates would forward it.
-fn next_command(cx: &Batching<'_>, session: &Session, bytes: &[u8]) -> Option<(usize, Entry)> {
+/// The request at the start of `bytes` with its length, if the gates would forward it. `places` is working memory.
+fn next_command(
+    cx: &Batching<'_>,
+    session: &Session,
+    bytes: &[u8],
+    places: &mut Vec<Arg>,
+) -> Option<(usize, Entry)> {
     let limits = Limits {
         bulk: cx.config.proto_max_bulk_len,
         unauthenticated: false,
     };
-    let mut places = Vec::new();
+    places.clear();
     let inline_words;
-    let (len, args): (_, Vec<&[u8]>) =
-        match decode(bytes, &mut Partial::default(), &mut places, &limits).ok()? {
+    let (len, args): (_, SmallVec<&[u8], 8>) =
+        match decode(bytes, &mut Partial::default(), places, &limits).ok()? {
             Decoded::Command { len, .. } => (len, places.iter().map(|it| it.of(bytes)).collect()),
             Decoded::Inline { len, line } => {
                 inline_words = split_words(&bytes[..line])?;

@@ -3,6 +3,7 @@
 pub(crate) mod cursors;
 pub(crate) mod frames;
 pub(crate) mod pool;
+pub(crate) mod queues;
 pub(crate) mod receipts;
 pub(crate) mod relays;
 pub(crate) mod remotes;
@@ -24,6 +25,7 @@ use crate::features::peers::state::calls::Calls;
 use crate::value::slot_set::SlotSet;
 use cursors::Cursors;
 use pool::{Identity, Lease, Pool};
+use queues::Queues;
 use receipts::Receipts;
 use relays::Relays;
 use remotes::Remotes;
@@ -34,7 +36,7 @@ use sweep::Sweep;
 #[derive(Default)]
 pub(crate) struct Forwarding {
     /// By the client's connection.
-    pub(crate) requests: BTreeMap<ConnId, Request>,
+    pub(crate) requests: BTreeMap<ConnId, Box<Request>>,
     /// In a group, these instead.
     pub(crate) relays: Relays,
     /// At a group's leader: the clients of the other members.
@@ -44,8 +46,7 @@ pub(crate) struct Forwarding {
     pub(crate) node_calls: BTreeMap<ConnId, NodeCall>,
     /// Clients whose requests have yet to be sent.
     pub(crate) new: Vec<ConnId>,
-    /// The client for which each connection to a node works.
-    pub(crate) owners: BTreeMap<ConnId, ConnId>,
+    pub(crate) queues: Queues,
     /// Clients that watch keys on other nodes.
     pub(crate) watches: BTreeMap<ConnId, Watch>,
     pub(crate) pool: Pool,
@@ -90,6 +91,12 @@ impl Forwarding {
         (self.has_retries, self.next_us) = (true, self.next_us.min(due_us));
     }
 
+    /// Whether a client waits for the reply to a forwarded command that does not block.
+    #[inline]
+    pub(crate) fn works_for(&self, conn: ConnId) -> bool {
+        self.relays.works_for(conn) || self.requests.get(&conn).is_some_and(|it| !it.blocks)
+    }
+
     /// Whether a client watches keys on another node.
     pub(crate) fn is_watching(&self, conn: ConnId) -> bool {
         self.watches.contains_key(&conn)
@@ -118,10 +125,10 @@ impl Forwarding {
 
     /// Checks that each connection that works for a client has a request that will release it.
     pub(crate) fn invariants(&self) {
-        for (call, client) in &self.owners {
-            let mut calls = (self.requests.get(client).into_iter()).flat_map(Request::calls);
+        for (call, client) in self.queues.all() {
+            let mut legs = (self.requests.get(&client).into_iter()).flat_map(|it| &it.legs);
             assert!(
-                calls.any(|own| own == *call),
+                legs.any(|leg| leg.call == call),
                 "a forwarded command has left a connection behind"
             );
         }
@@ -134,6 +141,8 @@ pub(crate) struct Request {
     pub merge: Merge,
     pub writes: bool,
     pub blocks: bool,
+    /// In its first round it may [share](crate::features::forwarding::sharing) a connection.
+    pub is_short: bool,
     pub defining: Option<Defining>,
     pub identity: Identity,
     pub author: Author,
@@ -160,13 +169,6 @@ pub(crate) struct Request {
     pub obstacle: String,
 }
 
-impl Request {
-    /// The connections on which it waits for replies.
-    fn calls(&self) -> impl Iterator<Item = ConnId> {
-        self.legs.iter().map(|leg| leg.lease.call)
-    }
-}
-
 /// A part, and how far it has got.
 pub(crate) struct State {
     pub part: Part,
@@ -177,7 +179,7 @@ pub(crate) struct State {
 
 /// The parts that were sent to one node.
 pub(crate) struct Leg {
-    pub lease: Lease,
+    pub call: ConnId,
     pub node: NodeId,
     /// Each part with the number of replies that it still lacks.
     pub waiting: VecDeque<(usize, usize)>,

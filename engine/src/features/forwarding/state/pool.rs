@@ -1,4 +1,4 @@
-//! The connections for forwarded commands. Each serves one client at a time, so none waits behind another's request.
+//! The connections for forwarded commands: how each is prepared for its clients, and those that are idle.
 
 use alloc::boxed::Box;
 use alloc::string::ToString;
@@ -11,6 +11,7 @@ use crate::config::Config;
 use crate::face::{ConnId, Now};
 use crate::features::peers::state::calls::{Calls, Greeting, Peer};
 use crate::features::peers::state::connection_pool::{ConnectionPool, Idle};
+use crate::value::number::ItoaBuffer;
 
 /// A connection that was not used for this many microseconds is closed.
 const IDLE_US: u64 = 30_000_000;
@@ -78,31 +79,42 @@ impl Lease {
         self.peer == *peer && self.identity == *identity
     }
 
-    /// Tells a node of the cluster whose commands come next.
-    pub(crate) fn introduce(&self, calls: &mut Calls, author: &Author) {
-        let (id, address, name, user) = (
-            author.id.to_string(),
-            &author.address,
-            &author.name,
-            &author.user,
-        );
-        let protocol: &[u8] = match author.protocol {
-            Protocol::Memcached => b"MEMCACHED",
-            Protocol::Resp | Protocol::Replication => b"RESP",
-        };
-        calls.hint(
-            self.call,
-            &[
-                b"CLUSTER",
-                b"AUTHOR",
-                id.as_bytes(),
-                protocol,
-                address,
-                name,
-                user,
-            ],
-        );
+    /// Whether it has the user, the database and the protocol of this client.
+    pub(super) fn serves(&self, identity: &Identity) -> bool {
+        self.identity == *identity
     }
+}
+
+/// How a command uses its connection.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Sharing {
+    Alone,
+    /// Commands of other clients may follow.
+    First,
+    /// It follows one.
+    Later,
+}
+
+/// Tells a node of the cluster whose commands come next on a connection.
+pub(crate) fn introduce(calls: &mut Calls, call: ConnId, author: &Author, sharing: Sharing) {
+    let protocol: &[u8] = match author.protocol {
+        Protocol::Memcached => b"MEMCACHED",
+        Protocol::Resp | Protocol::Replication => b"RESP",
+    };
+    let words: [&[u8]; _] = [
+        b"CLUSTER",
+        b"AUTHOR",
+        &ItoaBuffer::new(author.id.cast_signed()),
+        protocol,
+        &author.address,
+        &author.name,
+        &author.user,
+        match sharing {
+            Sharing::Alone => b"ALONE",
+            Sharing::First | Sharing::Later => b"SHARED",
+        },
+    ];
+    calls.hint(call, usize::from(sharing == Sharing::Later), &words);
 }
 
 /// The connections that are idle.

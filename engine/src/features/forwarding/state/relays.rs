@@ -1,5 +1,6 @@
 //! A member's side of its [tunnel](crate::features::forwarding::leader): the clients that the leader knows, and their requests.
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -13,13 +14,13 @@ use crate::memcached::Frame;
 use crate::random::Random;
 use crate::script::Sha;
 
-/// A client is not read while it has sent this many bytes that wait behind its relay.
+/// A client is not read while it has sent this many bytes that wait behind a forwarded request.
 pub(crate) const BATCH_BYTES: usize = 1 << 20;
 
 /// The requests that a member passes on to its leader, or keeps until there is one.
 #[derive(Default)]
 pub(crate) struct Relays {
-    pub by_client: BTreeMap<ConnId, Relay>,
+    pub by_client: BTreeMap<ConnId, Box<Relay>>,
     /// Where they went when they were last looked at.
     pub route: Route,
     /// Since when no leader is known to serve, in monotonic microseconds; and whether that is no longer than an election may take.

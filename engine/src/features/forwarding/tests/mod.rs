@@ -1,5 +1,6 @@
 //! `cluster-forward` to a node that the test plays.
 
+mod sharing;
 mod whole_cluster;
 
 use alloc::format;

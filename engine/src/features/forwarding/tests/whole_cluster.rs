@@ -98,7 +98,7 @@ fn the_owner_of_a_key_knows_who_has_written_it() {
 #[test]
 fn only_a_user_with_all_rights_names_another_author() {
     let mut cluster = Trio::cluster(["user ops on >pw ~app:* +@all"; 3]);
-    let order = "CLUSTER AUTHOR 7 RESP 10.0.0.1:1 name user";
+    let order = "CLUSTER AUTHOR 7 RESP 10.0.0.1:1 name user ALONE";
     assert!(
         cluster
             .run(0, &format!("AUTH ops pw; {order}"))
@@ -106,7 +106,7 @@ fn only_a_user_with_all_rights_names_another_author() {
     );
     assert_eq!(cluster.run(0, order), "+OK");
     for wrong in ["0 RESP", "x RESP", "7 HTTP"] {
-        let reply = cluster.run(0, &format!("CLUSTER AUTHOR {wrong} a b c"));
+        let reply = cluster.run(0, &format!("CLUSTER AUTHOR {wrong} a b c ALONE"));
         assert_eq!(reply, "-ERR syntax error");
     }
 }

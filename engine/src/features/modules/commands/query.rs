@@ -6,7 +6,7 @@ use alloc::rc::Rc;
 use reprise_keyspace::module::query::{Scope, Share};
 
 use crate::client::alert;
-use crate::cluster::{Cluster, Route, RouteRequest, SLOTS};
+use crate::cluster::{Cluster, Route, RouteRequest};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::long::Work;
 use crate::data::pace::{Pace, at_once};
@@ -53,9 +53,9 @@ pub(crate) fn run(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if !command.arity_ok(args.len()) {
         return Err(wrong_arity(command));
     }
-    let served = query::served_slots(cluster);
-    let has_all_keys =
-        !slots.is_empty() && served.is_subset(&slots) && cluster.nodes().slots.migrating.is_empty();
+    let has_all_keys = !slots.is_empty()
+        && query::served_slots(cluster).is_subset(&slots)
+        && cluster.nodes().slots.migrating.is_empty();
     if has_all_keys {
         let share = Share::new(slots, SlotSet::new(), &[]);
         return run_here(s, args, Scope::of(Rc::new(share), false));
@@ -66,12 +66,6 @@ pub(crate) fn run(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     if s.session.is(alert::MULTI | alert::TRUSTED) || s.session.is_script() {
         return Err(CANNOT_WAIT);
-    }
-    // A node that has just joined may not have heard of all shards yet.
-    let needs_all =
-        s.state.config.cluster_require_full_coverage && !command.has(Properties::DEFINES);
-    if needs_all && served.len() < SLOTS {
-        return Err(CommandError::fixed("CLUSTERDOWN The cluster is down"));
     }
     permission::check_definitions(s, command, args)?;
     forwarding::begin(s.state, s.session, s.now, command, args)

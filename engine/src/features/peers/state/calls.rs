@@ -11,7 +11,7 @@ use bytes::{Bytes, BytesMut};
 use crate::cluster::node::Node;
 use crate::config::Config;
 use crate::face::ConnId;
-use crate::resp::{RawReply, ReplyFramer, write_command};
+use crate::resp::{RawReply, ReplyFramer, encode_command, write_command};
 
 /// Connection numbers of calls begin here, above those of the cluster bus.
 const FIRST_CALL: u64 = 1 << 48;
@@ -112,9 +112,10 @@ struct Call {
     waiting: Vec<Bytes>,
     /// What follows the replies to the greeting is not RESP.
     is_stream: bool,
-    /// How many replies to [hints](Calls::hint) are due, and whether the server has refused one.
-    hints_due: usize,
-    refuses_hints: bool,
+    /// For each [hint](Calls::hint) whose reply is due: how many other replies come between the last such one and it.
+    hints_due: VecDeque<usize>,
+    /// Whether the server has accepted all hints; `None` before its first reply to one.
+    takes_hints: Option<bool>,
     received: BytesMut,
     framer: ReplyFramer,
     replies: VecDeque<Bytes>,
@@ -179,19 +180,22 @@ impl Calls {
 
     /// Sends a command.
     pub(crate) fn send(&mut self, conn: ConnId, words: &[&[u8]]) {
-        let mut bytes = Vec::new();
-        write_command(&mut bytes, words);
-        self.send_encoded(conn, bytes.into());
+        self.send_encoded(conn, encode_command(words).into());
     }
 
-    /// Sends a command that only Reprise knows, on a connection that awaits no other reply. Its own is dropped. A server that
-    /// refuses one gets no more.
-    pub(crate) fn hint(&mut self, conn: ConnId, words: &[&[u8]]) {
+    /// Sends a command that only Reprise knows, after `between` commands since the last such one whose replies are still due.
+    /// Its own reply is dropped. A server that refuses one gets no more.
+    pub(crate) fn hint(&mut self, conn: ConnId, between: usize, words: &[&[u8]]) {
         let call = self.calls.get_mut(&conn);
-        if let Some(call) = call.filter(|call| !call.refuses_hints && !self.omits_hints) {
-            call.hints_due += 1;
+        if let Some(call) = call.filter(|it| it.takes_hints != Some(false) && !self.omits_hints) {
+            call.hints_due.push_back(between);
             self.send(conn, words);
         }
+    }
+
+    /// Whether a connection is open, and its server has accepted a hint.
+    pub(crate) fn takes_hints(&self, conn: ConnId) -> bool {
+        (self.calls.get(&conn)).is_some_and(|it| it.ended.is_none() && it.takes_hints == Some(true))
     }
 
     /// Sends commands in RESP.
@@ -298,11 +302,16 @@ impl Calls {
             };
             let reply = call.received.split_to(len).freeze();
             match (call.greeting.needed.front(), RawReply(&reply).error()) {
-                (None, error) if call.hints_due > 0 => {
-                    call.hints_due -= 1;
-                    call.refuses_hints |= error.is_some();
+                (None, error) if call.hints_due.front() == Some(&0) => {
+                    call.hints_due.pop_front();
+                    call.takes_hints = Some(error.is_none() && call.takes_hints != Some(false));
                 }
-                (None, _) => call.replies.push_back(reply),
+                (None, _) => {
+                    if let Some(between) = call.hints_due.front_mut() {
+                        *between -= 1;
+                    }
+                    call.replies.push_back(reply);
+                }
                 (Some(true), Some(error)) => {
                     call.ended = Some(Ended::Refused(String::from_utf8_lossy(error).into()));
                     return;

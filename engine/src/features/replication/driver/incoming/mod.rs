@@ -384,7 +384,7 @@ impl Engine {
             Some(LinkKind::Primary) if self.sync.primary_stream.is_some() => {
                 self.data_is_frozen() || self.stream_buffer_is_full() || self.stream_has_piled_up()
             }
-            None if self.holds_up(conn) || self.has_relay_backlog(conn) => return 0,
+            None if self.holds_up(conn) || self.has_forwarding_backlog(conn) => return 0,
             _ => return room,
         };
         if full { 0 } else { room.min(PRIMARY_READ_MAX) }
