@@ -386,3 +386,30 @@ fn keys_of_one_node_can_be_used_together() {
     ));
     assert!(conn.run("MGET b f").text().starts_with("TRYAGAIN"));
 }
+
+#[test]
+fn the_pipelines_of_many_clients_keep_their_order_and_outlast_a_closed_side() {
+    const ROUNDS: i64 = 300;
+    let Some(cluster) = cluster(3, 0, node) else {
+        return;
+    };
+    let mut clients = Vec::from_iter((0..8).map(|n| (n * 1000, cluster.nodes[0].conn())));
+    for (base, conn) in &mut clients {
+        let each = |line: &str| {
+            ["a", "b", "c"].map(|tag| line.replace("KEY", &format!("{{{tag}}}{base}")))
+        };
+        let set = each(&format!("SET KEY {base}\r\n")).concat();
+        let round = [each("INCR KEY\r\n"), each("GET KEY\r\n")]
+            .concat()
+            .concat();
+        conn.send_raw((set + &round.repeat(ROUNDS as usize)).as_bytes());
+        conn.finish_sending();
+    }
+    for (base, conn) in &mut clients {
+        (0..3).for_each(|_| assert_eq!(conn.reply().text(), "OK"));
+        for count in *base + 1..=*base + ROUNDS {
+            (0..3).for_each(|_| assert_eq!(conn.reply().int(), Some(count)));
+            (0..3).for_each(|_| assert_eq!(conn.reply().text(), count.to_string()));
+        }
+    }
+}
