@@ -6,7 +6,8 @@
 //! ```
 //!
 //! Replies wait for appends to the append-only file, so the loop mostly makes them itself, as Redis does: that takes
-//! microseconds, while the thread may be in a sync or a snapshot for seconds. A busy loop leaves large ones to an idle thread.
+//! microseconds, while the thread may be in a sync or a snapshot for seconds. Those that would hold the loop up go to a second
+//! thread, which does nothing else. Later requests wait for them.
 //!
 //! Each side is woken only while it sleeps. The thread parks when it has nothing to do. The loop waits for events or,
 //! for a short time while replies wait for a sync, for the thread.
@@ -26,11 +27,13 @@ use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, Sender};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
-/// An append of this many bytes takes longer than waking the thread.
+/// An append of this many bytes takes longer than waking a thread, and one of `LONG_APPEND` takes milliseconds.
 const LARGE_APPEND: usize = 32 << 10;
+const LONG_APPEND: usize = 4 << 20;
 
 /// The result of a request.
 pub(crate) type Answer = Result<DiskReply, DiskError>;
@@ -46,9 +49,13 @@ pub(crate) struct DiskThread {
     answers: VecDeque<Answered>,
     /// Number of unanswered requests. While there are none, nobody wakes the loop.
     in_flight: usize,
-    /// The last append that went to the thread, until it is answered.
+    appends: Sender<Append>,
+    /// The last append that went to the second thread, until it is answered.
     last_append: Option<OpId>,
 }
+
+/// A request to the second thread.
+type Append = (OpId, FileId, Vec<Bytes>);
 
 /// A request that has been executed.
 pub(crate) struct Answered {
@@ -61,12 +68,25 @@ pub(crate) struct Answered {
     sync: bool,
 }
 
-/// State that both threads use.
+/// State that all threads use.
 struct Shared {
     requests: Mailbox<(OpId, DiskRequest)>,
     answers: Mailbox<Answered>,
     /// The loop has ended or cannot be woken: the process is about to exit.
     over: AtomicBool,
+    poll_loop: Thread,
+    waker: Arc<Waker>,
+}
+
+impl Shared {
+    /// Passes an answer to the loop.
+    fn deliver(&self, answered: Answered) {
+        match self.answers.put([answered]) {
+            sleep::PARKED => self.poll_loop.unpark(),
+            sleep::POLLING if self.waker.wake().is_err() => self.over.store(true, Ordering::SeqCst),
+            _ => {}
+        }
+    }
 }
 
 impl DiskThread {
@@ -77,15 +97,16 @@ impl DiskThread {
             requests: Mailbox::default(),
             answers: Mailbox::default(),
             over: AtomicBool::new(false),
+            poll_loop: thread::current(),
+            waker,
         });
         let worker = Worker {
             shared: Arc::clone(&shared),
             disk: Disk::default(),
             decompressor: Decompressor::new(cpus::are_several()),
-            poll_loop: thread::current(),
-            waker,
         };
         let increments = worker.disk.increments.clone();
+        let appends = start_appending(Arc::clone(&shared), increments.clone(), cpus.clone())?;
         let handle = thread::Builder::new().name("disk".into()).spawn(move || {
             cpus::bind(&cpus);
             worker.serve();
@@ -97,35 +118,43 @@ impl DiskThread {
             next: Vec::new(),
             answers: VecDeque::new(),
             in_flight: 0,
+            appends,
             last_append: None,
         })
     }
 
-    /// Whether an [append](DiskRequest::is_append) has to be a request: it must follow another, or the loop is busy and gains
-    /// by that.
-    pub(crate) fn takes_append(&self, data: &[Bytes], is_loop_busy: bool) -> bool {
-        let is_large = || data.iter().map(Bytes::len).sum::<usize>() >= LARGE_APPEND;
-        self.last_append.is_some() || is_loop_busy && self.in_flight == 0 && is_large()
-    }
-
-    /// Performs an [append](DiskRequest::is_append) on this thread. Also returns how long that took.
-    pub(crate) fn append(&self, file: FileId, data: &[Bytes]) -> (Answer, Duration) {
-        let since = Instant::now();
-        (self.increments.append(file, data), since.elapsed())
+    /// Performs an [append](DiskRequest::is_append), and returns its answer unless that [comes later](DiskThread::answer).
+    /// `is_loop_busy`: the caller's thread limits the server.
+    pub(crate) fn append(&mut self, append: Append, is_loop_busy: bool) -> Option<Answered> {
+        let least = if is_loop_busy {
+            LARGE_APPEND
+        } else {
+            LONG_APPEND
+        };
+        if self.last_append.is_none() && append.2.iter().map(Bytes::len).sum::<usize>() < least {
+            return Some(perform_append(&self.increments, append));
+        }
+        // (Otherwise one append after the other could keep them waiting for ever.)
+        self.submit();
+        self.last_append = Some(append.0);
+        self.in_flight += 1;
+        // (That thread ends only with its channel.)
+        let _ = self.appends.send(append);
+        None
     }
 
     /// Adds a request, which is sent with the next [`submit`](DiskThread::submit).
     pub(crate) fn request(&mut self, op: OpId, request: DiskRequest) {
-        if request.is_append() {
-            self.last_append = Some(op);
-        }
         self.next.push((op, request));
         self.in_flight += 1;
     }
 
-    /// Sends the requests to the thread.
+    /// Sends the requests to the thread, unless they have to follow an append.
     pub(crate) fn submit(&mut self) {
-        if !self.next.is_empty() && self.shared.requests.put(self.next.drain(..)) != sleep::AWAKE {
+        if !self.next.is_empty()
+            && self.last_append.is_none()
+            && self.shared.requests.put(self.next.drain(..)) != sleep::AWAKE
+        {
             self.thread.unpark();
         }
     }
@@ -185,13 +214,40 @@ impl Drop for DiskThread {
     }
 }
 
-/// The thread's side.
+/// Starts the second thread.
+fn start_appending(
+    shared: Arc<Shared>,
+    increments: Increments,
+    cpus: String,
+) -> io::Result<Sender<Append>> {
+    let (appends, inbox) = mpsc::channel();
+    thread::Builder::new()
+        .name("append".into())
+        .spawn(move || {
+            cpus::bind(&cpus);
+            for append in inbox {
+                shared.deliver(perform_append(&increments, append));
+            }
+        })?;
+    Ok(appends)
+}
+
+fn perform_append(increments: &Increments, (op, file, data): Append) -> Answered {
+    let since = Instant::now();
+    Answered {
+        op,
+        answer: increments.append(file, &data),
+        took: since.elapsed(),
+        decompressed: None,
+        sync: false,
+    }
+}
+
+/// The disk thread's side.
 struct Worker {
     shared: Arc<Shared>,
     disk: Disk,
     decompressor: Decompressor,
-    poll_loop: Thread,
-    waker: Arc<Waker>,
 }
 
 impl Worker {
@@ -199,7 +255,7 @@ impl Worker {
         let shared = Arc::clone(&self.shared);
         while !shared.over.load(Ordering::SeqCst) {
             while let Some((op, request)) = self.next() {
-                self.execute(op, request);
+                shared.deliver(self.answer(op, request));
             }
             if shared.requests.may_sleep(sleep::PARKED) {
                 thread::park();
@@ -210,17 +266,6 @@ impl Worker {
 
     fn next(&self) -> Option<(OpId, DiskRequest)> {
         self.shared.requests.items().pop_front()
-    }
-
-    fn execute(&mut self, op: OpId, request: DiskRequest) {
-        let answered = self.answer(op, request);
-        match self.shared.answers.put([answered]) {
-            sleep::PARKED => self.poll_loop.unpark(),
-            sleep::POLLING if self.waker.wake().is_err() => {
-                self.shared.over.store(true, Ordering::SeqCst);
-            }
-            _ => {}
-        }
     }
 
     fn answer(&mut self, op: OpId, request: DiskRequest) -> Answered {
@@ -293,23 +338,50 @@ mod tests {
     }
 
     #[test]
-    fn the_thread_takes_a_large_append_only_when_idle_and_then_all_until_that_is_answered() {
-        let (mut disk, _poll, _dir) = start();
-        let [small, large] = [1, LARGE_APPEND].map(|len| vec![Bytes::from(vec![0; len])]);
-        let finish = |disk: &mut DiskThread, op| {
-            disk.request(OpId(op), DiskRequest::Sync { file: FILE });
-            disk.submit();
-            while !disk.await_sync(Duration::from_secs(60)) {}
+    fn a_large_append_leaves_the_loop_and_nothing_later_overtakes_it() {
+        let (mut disk, mut poll, dir) = start();
+        let (path, file) = (dir.path().join("a"), FileId(5));
+        let mut answered = |disk: &mut DiskThread, count| {
+            let (mut ops, mut events) = (Vec::new(), mio::Events::with_capacity(1));
+            while ops.len() < count {
+                disk.submit();
+                if disk.may_sleep() {
+                    poll.poll(&mut events, None).unwrap();
+                }
+                disk.woke();
+                ops.extend(
+                    disk.answer()
+                        .filter(|it| it.answer.is_ok())
+                        .map(|it| it.op.0),
+                );
+            }
+            ops
         };
-        assert!(disk.takes_append(&large, true));
-        assert!(!disk.takes_append(&large, false) && !disk.takes_append(&small, true));
-        let (file, data) = (FileId(5), large.clone());
-        disk.request(OpId(1), DiskRequest::Write { file, data });
-        finish(&mut disk, 2);
-        assert!(disk.takes_append(&small, false), "it must not overtake");
-        assert!(disk.answer().is_some());
-        assert!(!disk.takes_append(&large, true), "it would wait for a sync");
-        assert!(disk.answer().is_some() && disk.takes_append(&large, true));
+        let (name, mode) = (path.to_str().unwrap().into(), OpenMode::Append);
+        disk.request(
+            OpId(1),
+            DiskRequest::Open {
+                file,
+                path: name,
+                mode,
+            },
+        );
+        assert_eq!(answered(&mut disk, 1), [1]);
+        let mut written = Vec::new();
+        let mut is_at_once = |disk: &mut DiskThread, op: u8, len, is_busy| {
+            written.resize(written.len() + len, op);
+            let append = (OpId(op.into()), file, vec![vec![op; len].into()]);
+            disk.append(append, is_busy).is_some()
+        };
+        assert!(is_at_once(&mut disk, 2, LARGE_APPEND, false) && is_at_once(&mut disk, 3, 1, true));
+        assert!(
+            !is_at_once(&mut disk, 4, LONG_APPEND, false) && !is_at_once(&mut disk, 5, 1, false)
+        );
+        disk.request(OpId(6), DiskRequest::Sync { file });
+        assert_eq!(answered(&mut disk, 3), [4, 5, 6]);
+        assert!(!is_at_once(&mut disk, 7, LARGE_APPEND, true));
+        assert_eq!(answered(&mut disk, 1), [7]);
+        assert!(std::fs::read(path).unwrap() == written);
     }
 
     #[test]
@@ -338,8 +410,12 @@ mod tests {
     fn an_append_waits_for_no_other_request() {
         let (mut disk, _poll, dir) = start();
         let path = dir.path().join("a");
-        let (file, data) = (FileId(5), [Bytes::from_static(b"x")]);
-        assert!(file.is_increment() && disk.append(file, &data).0.is_err());
+        let file = FileId(5);
+        let append = |disk: &mut DiskThread| {
+            let answered = disk.append((OpId(0), file, vec![Bytes::from_static(b"x")]), false);
+            answered.unwrap().answer
+        };
+        assert!(file.is_increment() && append(&mut disk).is_err());
         let open = |path: &std::path::Path, file, mode| {
             let path = path.to_str().unwrap().into();
             DiskRequest::Open { file, path, mode }
@@ -355,7 +431,7 @@ mod tests {
         assert!(made.unwrap().success());
         disk.request(OpId(3), open(&pipe, FILE, OpenMode::Read));
         disk.submit();
-        assert_eq!(disk.append(file, &data).0, Ok(DiskReply::Done));
+        assert_eq!(append(&mut disk), Ok(DiskReply::Done));
         assert_eq!(std::fs::read(path).unwrap(), b"x");
         std::fs::File::options().write(true).open(pipe).unwrap();
     }

@@ -19,7 +19,7 @@ use crate::conns::{Conn, ConnectionIds, Stream};
 use crate::container;
 use crate::crash;
 use crate::defrag::Defrag;
-use crate::disk::DiskThread;
+use crate::disk::{Answered, DiskThread};
 use crate::gateways::Gateways;
 use crate::gather::Gather;
 use crate::listen::Open;
@@ -70,8 +70,6 @@ const WRITE: usize = 128 * 1024;
 const WRITE_TO_CATCH_UP: usize = 32 * WRITE;
 /// Maximum number of slices in one write.
 const SLICES: usize = 64;
-/// After a write of this many bytes to the append-only file, the next waits for another turn.
-const LONG_APPEND: usize = 4 << 20;
 /// Long commands get further steps until their turn has lasted this many microseconds: a turn costs as much as a short step.
 const LONG_STEPS_US: u64 = 100;
 /// How long to wait for more requests while all replies wait for a sync anyway.
@@ -131,8 +129,6 @@ pub(crate) struct Server {
     unsent: Vec<ConnId>,
     /// Inputs that arose while effects were applied; the engine gets them in the next turn.
     inputs: Vec<Input>,
-    /// The answer to a [`LONG_APPEND`], which the engine gets in the next turn, before those of the disk thread.
-    appended: Option<Input>,
     /// Connections that have ended, with the reason. The engine is told once they are owed no replies.
     leaving: Vec<(ConnId, String)>,
     /// The process's memory, as last reported.
@@ -204,7 +200,6 @@ impl Server {
             written: Vec::new(),
             unsent: Vec::new(),
             inputs: Vec::new(),
-            appended: None,
             leaving: Vec::new(),
             rss_bytes: 0,
             defrag: Defrag::NEW,
@@ -369,7 +364,6 @@ impl Server {
         if (self.sockets).has_work_within(|id, room| self.engine.room(id, room))
             || !self.unsent.is_empty()
             || !self.inputs.is_empty()
-            || self.appended.is_some()
             || (self.leaving.iter()).any(|(conn, reason)| !self.owes_replies(*conn, reason))
         {
             return Some(Duration::ZERO);
@@ -433,16 +427,8 @@ impl Server {
                 false => self.inputs.push(Input::Closed { conn, reason }),
             }
         }
-        if let Some(answer) = self.appended.take() {
-            self.engine.handle(now, answer);
-        }
         while let Some(answered) = self.disk.answer() {
-            self.report_slow(now, Work::Disk, answered.took);
-            if let Some(decompressed) = answered.decompressed {
-                self.engine.offer_decompressed(decompressed);
-            }
-            let (op, result) = (answered.op, answered.answer);
-            self.engine.handle(now, Input::Disk { op, result });
+            self.on_disk_answer(now, answered);
         }
         let warn = |line: &str| self.log.warning(line);
         self.historian.give_answers(&mut self.engine, now, warn);
@@ -465,6 +451,15 @@ impl Server {
                 self.close(conn);
             }
         }
+    }
+
+    fn on_disk_answer(&mut self, now: Now, answered: Answered) {
+        self.report_slow(now, Work::Disk, answered.took);
+        if let Some(decompressed) = answered.decompressed {
+            self.engine.offer_decompressed(decompressed);
+        }
+        let (op, result) = (answered.op, answered.answer);
+        self.engine.handle(now, Input::Disk { op, result });
     }
 
     /// Whether the engine works for a connection that has ended, or has output that its socket was not offered yet. Without
@@ -659,17 +654,9 @@ impl Server {
             Effect::Disk {
                 op,
                 request: DiskRequest::Write { file, data },
-            } if file.is_increment() && !self.disk.takes_append(&data, self.threads.in_use()) => {
-                let ((result, took), now) = (self.disk.append(file, &data), self.clock.last());
-                self.report_slow(now, Work::Disk, took);
-                // (Two files are written at the start of a rewrite.)
-                if let Some(earlier) = self.appended.take() {
-                    self.engine.handle(now, earlier);
-                }
-                let answer = Input::Disk { op, result };
-                match data.iter().map(|piece| piece.len()).sum() {
-                    LONG_APPEND.. => self.appended = Some(answer),
-                    _ => self.engine.handle(now, answer),
+            } if file.is_increment() => {
+                if let Some(answered) = self.disk.append((op, file, data), self.threads.in_use()) {
+                    self.on_disk_answer(self.clock.last(), answered);
                 }
             }
             Effect::Disk { op, request } => self.disk.request(op, request),

@@ -36,7 +36,7 @@ pub(super) struct Disk {
     locked_in_place: Option<File>,
 }
 
-/// Second handles of the open increments of the append-only file, for the poll loop.
+/// Second handles of the open increments of the append-only file, for the threads that append.
 #[derive(Clone, Default)]
 pub(super) struct Increments(Arc<Mutex<BTreeMap<FileId, File>>>);
 
