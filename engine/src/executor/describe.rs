@@ -2,6 +2,7 @@
 
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::fmt::Write as _;
 use core::net::SocketAddr;
 
 use super::server_state::Process;
@@ -232,10 +233,13 @@ fn words_of(args: &[Arg]) -> usize {
 
 /// An address as CLIENT LIST shows it.
 pub(crate) fn address(address: &Address) -> String {
-    match address {
-        Address::Ip(socket) => alloc::format!("{socket}"),
-        Address::Unix(path) => alloc::format!("{path}:0"),
-    }
+    // (Room for an IPv4 address with its port, which is written in nine pieces.)
+    let mut text = String::with_capacity(24);
+    let _ = match address {
+        Address::Ip(socket) => write!(text, "{socket}"),
+        Address::Unix(path) => write!(text, "{path}:0"),
+    };
+    text
 }
 
 /// The client that gets a session's invalidation messages, as in CLIENT LIST and CLIENT GETREDIR: -1 if tracking is

@@ -177,8 +177,8 @@ fn check_cluster(
     command: &'static Command,
     request: &Request<'_>,
 ) -> Option<Verdict> {
-    let (cluster, config) = (state.cluster.as_deref(), &state.config);
-    let verdict = if redirect::is_plainly_local(cluster, config, session, now, (command, request)) {
+    let cluster = state.cluster.as_deref();
+    let verdict = if redirect::is_plainly_local(cluster, now, (command, request)) {
         debug_assert!(redirect::check(&Routing!(state), session, now, command, request).is_none());
         None
     } else if command.is(flag::ADMIN | flag::EXEC)

@@ -18,11 +18,13 @@ use crate::executor::state::key_locks::KeyLocks;
 use crate::executor::state::view::view;
 use crate::executor::table::{Command, Index, Properties, flag, key};
 use crate::face::{Address, Listener, Now};
-use crate::features::forwarding::gate::{self as forwardable, CROSS_SLOT};
+use crate::features::forwarding::gate::{self as forwardable, CROSS_SLOT_TEXT};
 use crate::features::forwarding::state::Forwarding;
 use crate::features::scripting::state::Scripts;
 use crate::store::{SLOT_SHIFT, Store};
 use crate::value::number::parse_i64;
+
+const ACROSS_SLOTS: Route = Route::Down(CROSS_SLOT_TEXT);
 
 view! {
     /// What decides which node executes a command.
@@ -44,8 +46,6 @@ view! {
 #[inline]
 pub(crate) fn is_plainly_local(
     cluster: Option<&Cluster>,
-    config: &Config,
-    session: &Session,
     now: Now,
     (command, request): (&Command, &Request<'_>),
 ) -> bool {
@@ -53,8 +53,9 @@ pub(crate) fn is_plainly_local(
         return false;
     };
     command.has_one_key()
+        && !command.is(flag::ALL_SHARDS | flag::EXEC)
+        && !command.has(Properties::DEFINES)
         && cluster.serves_everything_on(now, (hash >> SLOT_SHIFT) as u16)
-        && !forwardable::is_on(config, session)
 }
 
 /// What becomes of a command in cluster mode; `None` if that is up to the other gates.
@@ -66,16 +67,16 @@ pub(crate) fn check(
     command: &'static Command,
     request: &Request<'_>,
 ) -> Option<Verdict> {
-    let error = redirect(cx, session, now, command, request);
-    if error.is_none() && !forwardable::is_on(cx.config, session) {
+    let route = route(cx, session, now, command, request).unwrap_or(Route::Local);
+    let forwards = forwardable::is_on(cx.config, session);
+    if route == Route::Local && !forwards {
         return None;
     }
     let is_queued = session.is(alert::MULTI) && !command.is(flag::UNQUEUED);
     let is_doomed =
         session.multi.as_ref().is_none_or(|multi| multi.aborted) && command.is(flag::EXEC);
     let is_misplaced = session.is(alert::MULTI) && command.has(Properties::WATCHES);
-    let forwards = forwardable::is_on(cx.config, session);
-    let Some(error) = error else {
+    if route == Route::Local {
         if is_queued && command.is(flag::ALL_SHARDS) {
             return Some(Verdict::Refuse(forwardable::not_in_transaction(command)));
         }
@@ -88,22 +89,19 @@ pub(crate) fn check(
             false => command.is(flag::ALL_SHARDS),
         };
         return is_for_other_shards.then_some(Verdict::Forward);
-    };
-    let waits = is_changing_hands(&error);
+    }
+    let waits = route == Route::CHANGING_HANDS;
     Some(
-        match waits || forwards && forwardable::is_possible(command, is_queued, &error) {
-            false => Verdict::Redirect(error),
+        match waits
+            || forwards && forwardable::is_possible(command, is_queued, route == ACROSS_SLOTS)
+        {
+            false => Verdict::Redirect(CommandError::text(route.error()?)),
             // Only EXEC has to know where a transaction's keys are; or the command fails wherever they are.
             true if is_queued || is_doomed || is_misplaced => Verdict::Pass,
             true if waits => Verdict::Later(Until::StateChanges),
             true => Verdict::Forward,
         },
     )
-}
-
-/// Whether an error of [`redirect`] only means that the command has to wait for a moment.
-pub(crate) fn is_changing_hands(error: &CommandError) -> bool {
-    matches!(Route::CHANGING_HANDS, Route::Down(text) if text.as_bytes() == &error.0[..])
 }
 
 /// The error that redirects the client; `None` if this node executes the command.
@@ -114,6 +112,18 @@ pub(crate) fn redirect(
     command: &'static Command,
     request: &Request<'_>,
 ) -> Option<CommandError> {
+    let route = route(cx, session, now, command, request)?;
+    route.error().map(CommandError::text)
+}
+
+/// Which node has to execute a command; `None` if it has no keys.
+fn route(
+    cx: &Routing<'_>,
+    session: &Session,
+    now: Now,
+    command: &'static Command,
+    request: &Request<'_>,
+) -> Option<Route> {
     let cluster = cx.cluster.as_deref()?;
     let mut keys = KeyScan {
         cluster,
@@ -159,7 +169,7 @@ pub(crate) fn redirect(
     // As in Redis, an unassigned slot is reported before CROSSSLOT.
     let cross_slot = !keys.other_slots.is_empty() && cluster.is_served(slot);
     if cross_slot && (!cx.config.cluster_allow_cross_slot || keys.has_channel) {
-        return Some(CROSS_SLOT);
+        return Some(ACROSS_SLOTS);
     }
     // A blocked command was already accepted: it keeps waiting while its slot is being migrated.
     let waits = session.blocked.is_some();
@@ -181,9 +191,9 @@ pub(crate) fn redirect(
         client: client_side(session),
     };
     if cross_slot {
-        return route_all(cluster, now, &route, &keys.other_slots);
+        return Some(route_all(cluster, now, &route, &keys.other_slots));
     }
-    let route = match cluster.route(now, &route) {
+    Some(match cluster.route(now, &route) {
         // A transaction's channels may be refused where its reads are not.
         Route::Local if keys.has_channel && !route.pubsub_shard => {
             let channels = RouteRequest {
@@ -198,24 +208,18 @@ pub(crate) fn redirect(
                 .conditions
                 .intersects(Conditions::LOADING | Conditions::AWAITS_DATA) =>
         {
-            return Some(CommandError::fixed(LOADING));
+            Route::Down(LOADING)
         }
         // The target would say that the key does not exist, or accept a write, and then receive the old value.
         Route::Ask(_) if keys.lacks_key_in_transit => Route::CHANGING_HANDS,
         route => route,
-    };
-    route.error().map(CommandError::text)
+    })
 }
 
-/// The error for a command on several slots; `None` if this node serves them all.
+/// Which node has to execute a command on several slots.
 #[cold]
-fn route_all(
-    cluster: &Cluster,
-    now: Now,
-    first: &RouteRequest,
-    others: &[u16],
-) -> Option<CommandError> {
-    let mut common = cluster.route(now, first);
+fn route_all(cluster: &Cluster, now: Now, first: &RouteRequest, others: &[u16]) -> Route {
+    let common = cluster.route(now, first);
     for &slot in core::iter::once(&first.slot).chain(others) {
         let route = match cluster.is_open(slot) {
             true => Route::TryAgain,
@@ -224,14 +228,11 @@ fn route_all(
         match (&common, &route) {
             (Route::Local, Route::Local) => {}
             (Route::Moved(a), Route::Moved(b)) if (&a.host, a.port) == (&b.host, b.port) => {}
-            (_, Route::Down(_) | Route::TryAgain) => {
-                common = route;
-                break;
-            }
-            _ => return Some(CROSS_SLOT),
+            (_, Route::Down(_) | Route::TryAgain) => return route,
+            _ => return ACROSS_SLOTS,
         }
     }
-    common.error().map(CommandError::text)
+    common
 }
 
 /// How the client is connected: a cluster may have other addresses and ports for clients of another kind.

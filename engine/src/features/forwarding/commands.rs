@@ -1,7 +1,9 @@
 //! CLUSTER CALL and GROUP CALL, of Reprise: which node a client may [ask](crate::features::forwarding::node_call) what. And
 //! CLUSTER AUTHOR, by which that node learns of the client.
 
+use alloc::borrow::ToOwned as _;
 use alloc::boxed::Box;
+use alloc::vec::Vec;
 
 use super::node_call;
 use crate::changes::{Author, Protocol};
@@ -40,17 +42,23 @@ pub(crate) fn author(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         b"SHARED" => true,
         _ => return Err(CommandError::SYNTAX),
     };
-    let [address, name, user] =
-        [4, 5, 6].map(|at| args[at][..args[at].len().min(NAME_BYTES)].into());
     // It may have had another name or user when it last wrote, on any connection.
     authors::forget(&mut s.state.keyspace.effects, id);
-    s.session.author = Some(Box::new(Author {
-        id,
-        protocol,
-        address,
-        name,
-        user,
-    }));
+    // (The memory of the last author is used again.)
+    let author = s.session.author.get_or_insert_with(|| {
+        Box::new(Author {
+            id,
+            protocol,
+            address: Vec::new(),
+            name: Vec::new(),
+            user: Vec::new(),
+        })
+    });
+    (author.id, author.protocol) = (id, protocol);
+    let texts = [&mut author.address, &mut author.name, &mut author.user];
+    for (text, word) in texts.into_iter().zip(&args[4..]) {
+        word[..word.len().min(NAME_BYTES)].clone_into(text);
+    }
     s.session.out.ok();
     Ok(())
 }

@@ -50,10 +50,10 @@ pub(crate) fn merge_by_tips(command: &Command) -> Option<Merge> {
     }
 }
 
-/// Whether a command that this node has refused with `error` can be forwarded, or queued for a transaction that can be.
-pub(crate) fn is_possible(command: &Command, is_queued: bool, error: &CommandError) -> bool {
+/// Whether a command that this node cannot execute can be forwarded, or queued for a transaction that can be.
+pub(crate) fn is_possible(command: &Command, is_queued: bool, has_several_slots: bool) -> bool {
     !command.has(Properties::BOUND_TO_NODE)
-        && (*error != CROSS_SLOT || !is_queued && division(command).is_some())
+        && (!has_several_slots || !is_queued && division(command).is_some())
 }
 
 /// The error for a command that does not mean the same on the one node that executes a transaction.
@@ -64,5 +64,5 @@ pub(crate) fn not_in_transaction(command: &Command) -> CommandError {
     ))
 }
 
-pub(crate) const CROSS_SLOT: CommandError =
-    CommandError::fixed("CROSSSLOT Keys in request don't hash to the same slot");
+pub(crate) const CROSS_SLOT_TEXT: &str = "CROSSSLOT Keys in request don't hash to the same slot";
+pub(crate) const CROSS_SLOT: CommandError = CommandError::fixed(CROSS_SLOT_TEXT);

@@ -318,7 +318,7 @@ fn a_call_passes_on_one_nodes_reply_and_keeps_the_connection() {
     assert_eq!(node.run(&format!("{CALL} INFO keyspace")), "");
     let call = node.called_with("FORWARD");
     node.receive(call, GREETED);
-    assert!(shown(&node.sent(call)).ends_with("default *2 $4 INFO $8 keyspace"));
+    assert!(shown(&node.sent(call)).ends_with("default $5 ALONE *2 $4 INFO $8 keyspace"));
     node.receive(call, b"$3\r\nits\r\n");
     assert_eq!(node.heard(0), "$3 its");
     assert_eq!(node.run(&format!("{CALL} MEMORY SCAN 0")), "");
