@@ -11,7 +11,7 @@ use smallvec::SmallVec;
 use super::plan::{self, Plan, error};
 use super::query::Progress;
 use super::state::pool::{Identity, Lease, Sharing, introduce};
-use super::state::queues::Route;
+use super::state::queues::Lane;
 use super::state::{Forwarding, Gathering, Leg, Merge, Part, Request, State, Target, Watch};
 use super::{sharing, sweep};
 use crate::acl::Acl;
@@ -372,12 +372,12 @@ impl Request {
 
     /// The connection on which its commands go to a node. `None` if the one that watches its keys is gone.
     fn connect(&mut self, cx: &mut Context<'_>, client: ConnId, node: &Node) -> Option<ConnId> {
-        let route = (self.is_short && self.rounds == 1).then_some(Route {
+        let lane = (self.is_short && self.rounds == 1).then_some(Lane {
             node: node.id,
             writes: self.writes,
         });
         let queues = &mut cx.forwarding.queues;
-        if let Some(call) = route.and_then(|route| queues.join(route, &self.identity, client)) {
+        if let Some(call) = lane.and_then(|lane| queues.join(lane, &self.identity, client)) {
             introduce(cx.calls, call, &self.author, Sharing::Later);
             return Some(call);
         }
@@ -391,13 +391,13 @@ impl Request {
             None => (cx.forwarding.pool).lease(cx.calls, cx.config, peer, &self.identity),
         };
         // (Redis and Valkey would let the others wait.)
-        let (call, route) = (
+        let (call, lane) = (
             lease.call,
-            route.filter(|_| cx.calls.takes_hints(lease.call)),
+            lane.filter(|_| cx.calls.takes_hints(lease.call)),
         );
-        let sharing = route.map_or(Sharing::Alone, |_| Sharing::First);
+        let sharing = lane.map_or(Sharing::Alone, |_| Sharing::First);
         introduce(cx.calls, call, &self.author, sharing);
-        queues.begin(lease, client, route);
+        queues.begin(lease, client, lane);
         Some(call)
     }
 

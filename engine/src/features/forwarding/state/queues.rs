@@ -17,12 +17,12 @@ use crate::features::peers::state::calls::{Calls, Ended};
 pub(crate) struct Queues {
     by_call: BTreeMap<ConnId, Queue>,
     /// The connections that further commands of this turn may join.
-    joinable: BTreeMap<Route, Vec<ConnId>>,
+    joinable: BTreeMap<Lane, Vec<ConnId>>,
 }
 
 /// What commands on one connection have in common, besides their [`Identity`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Route {
+pub(crate) struct Lane {
     pub node: NodeId,
     /// The reply to a write may wait for a disk or for replicas, which reads need not.
     pub writes: bool,
@@ -35,10 +35,10 @@ struct Queue {
 }
 
 impl Queues {
-    /// A client sends commands on a connection that was idle. With a route, others may join it.
-    pub(crate) fn begin(&mut self, lease: Lease, client: ConnId, route: Option<Route>) {
-        if let Some(route) = route {
-            self.joinable.entry(route).or_default().push(lease.call);
+    /// A client sends commands on a connection that was idle. With a lane, others may join it.
+    pub(crate) fn begin(&mut self, lease: Lease, client: ConnId, lane: Option<Lane>) {
+        if let Some(lane) = lane {
+            self.joinable.entry(lane).or_default().push(lease.call);
         }
         let clients = VecDeque::from([Some(client)]);
         self.by_call.insert(lease.call, Queue { lease, clients });
@@ -47,11 +47,11 @@ impl Queues {
     /// Lets a client send one command behind those of others, if there is such a connection.
     pub(crate) fn join(
         &mut self,
-        route: Route,
+        lane: Lane,
         identity: &Identity,
         client: ConnId,
     ) -> Option<ConnId> {
-        self.joinable.get(&route)?.iter().copied().find(|call| {
+        self.joinable.get(&lane)?.iter().copied().find(|call| {
             let queue = self.by_call.get_mut(call);
             let queue = queue.filter(|queue| queue.lease.serves(identity));
             queue.map(|it| it.clients.push_back(Some(client))).is_some()
