@@ -36,7 +36,8 @@ pub(crate) const EXEMPT_OUTPUT: u64 = 16 << 10;
 /// Further output counts in blocks of this size, as it does in Redis, so that the same replies exceed a limit.
 const OUTPUT_BLOCK: u64 = 20 << 10;
 
-/// Whether a client exceeds `client-output-buffer-limit`. Replicas have a limit of their own, in `replication`.
+/// Whether a client exceeds `client-output-buffer-limit`. Replicas have a limit of their own, in `replication`. A node that
+/// forwards commands limits their clients itself.
 #[inline(always)]
 pub fn overrun(session: &mut Session, config: &DataConfig, now: Now) -> bool {
     !is_exempt(session) && exceeds_limit(session, config, now)
@@ -60,6 +61,7 @@ fn exceeds_limit(session: &mut Session, config: &DataConfig, now: Now) -> bool {
     };
     if limit == OutputLimit::default()
         || session.is(alert::REPLICA | alert::CLOSING | alert::TUNNEL)
+        || session.author.is_some()
     {
         return false;
     }

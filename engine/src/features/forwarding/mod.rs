@@ -29,7 +29,7 @@ use alloc::boxed::Box;
 use bytes::Bytes;
 use reprise_keyspace::module::query::Scope;
 
-use crate::client::{Clients, Pending, Session};
+use crate::client::{Clients, Pending, Session, limits};
 use crate::data::error::CommandError;
 use crate::data::pace::Pace;
 use crate::executor::execute;
@@ -40,6 +40,7 @@ use crate::face::{ConnId, Now};
 use crate::features::long_commands;
 use crate::features::long_commands::LongWork;
 use crate::features::long_commands::state::KeptRequest;
+use crate::features::memory::client_memory::Closing;
 use crate::features::peers::state::calls::Calls;
 use crate::registry;
 use plan::Planning;
@@ -181,7 +182,13 @@ pub(crate) fn advance(state: &mut ServerState, now: Now, woken: &[ConnId]) {
         if let Some(ended) = request.advance(cx, now, conn) {
             request.abandon(cx.forwarding, cx.calls, conn);
             match ended {
-                Answer::Reply(reply) => answer(&mut state.sessions.clients, conn, &reply),
+                Answer::Reply(reply) => {
+                    answer(&mut state.sessions.clients, conn, &reply);
+                    let session = state.sessions.clients.get_mut(conn);
+                    if session.is_some_and(|it| limits::overrun(it, &state.config, now)) {
+                        Closing!(state).close_for_output(conn, now);
+                    }
+                }
                 Answer::Parts(gathering) => merge_query(state, now, conn, *gathering),
             }
             continue;

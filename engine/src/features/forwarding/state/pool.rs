@@ -23,6 +23,8 @@ pub(crate) struct Identity {
     user: Option<Box<[u8]>>,
     db: usize,
     pub resp3: bool,
+    /// CLIENT NO-TOUCH, in a cluster.
+    no_touch: bool,
 }
 
 impl Identity {
@@ -31,6 +33,7 @@ impl Identity {
             user: (session.is(alert::LIMITED)).then(|| acl.name(session.user).into()),
             db: session.db,
             resp3: session.out.resp3,
+            no_touch: session.no_touch,
         }
     }
 
@@ -40,6 +43,7 @@ impl Identity {
             user: Some(acl.name(session.user).into()),
             db: session.db,
             resp3: session.out.resp3,
+            no_touch: false,
         }
     }
 
@@ -58,6 +62,9 @@ impl Identity {
         if self.db != 0 {
             greeting.demand(&[b"SELECT", self.db.to_string().as_bytes()]);
         }
+        if self.no_touch {
+            greeting.propose(&[b"CLIENT", b"NO-TOUCH", b"ON"]);
+        }
         if let Some(user) = &self.user {
             greeting.demand(&[b"CLUSTER", b"PEER", b"USER", user]);
         }
@@ -74,12 +81,12 @@ pub(crate) struct Lease {
 }
 
 impl Lease {
-    /// Whether it leads to this node, and has the user, the database and the protocol of this client.
+    /// Whether it leads to this node, and has the [`Identity`] of this client.
     pub(crate) fn fits(&self, peer: &Peer, identity: &Identity) -> bool {
         self.peer == *peer && self.identity == *identity
     }
 
-    /// Whether it has the user, the database and the protocol of this client.
+    /// Whether it has the [`Identity`] of this client.
     pub(super) fn serves(&self, identity: &Identity) -> bool {
         self.identity == *identity
     }

@@ -140,3 +140,25 @@ fn only_the_forward_port_answers_for_the_whole_cluster() {
     assert_eq!(cluster.run(0, "SCAN 0"), "*2 $1 0 *1 $3 06S");
     assert_eq!(cluster.run(1, "SCAN 0"), "*2 $1 0 *1 $1 a");
 }
+
+#[test]
+fn a_reply_above_the_output_limit_closes_its_client_and_is_not_fetched_again() {
+    let lines = "cluster-forward yes\nclient-output-buffer-limit normal 1mb 0 0";
+    let mut cluster = Trio::cluster([lines; 3]);
+    assert_eq!(cluster.run(1, "SETRANGE a 2000000 x"), ":2000001");
+    let client = cluster.client(0);
+    assert_eq!(cluster.send(client, "GET a"), "");
+    assert!(cluster.is_closed(client));
+    let stats = cluster.run(1, "INFO commandstats");
+    assert!(stats.contains("cmdstat_get:calls=1,"), "{stats}");
+}
+
+#[test]
+fn a_client_that_touches_no_keys_does_not_on_other_nodes_either() {
+    let mut cluster = Trio::cluster([LINES; 3]);
+    assert_eq!(cluster.run(0, "SET a 1"), "+OK");
+    cluster.advance(3000);
+    let idle = "GET a; OBJECT IDLETIME a";
+    assert_ne!(cluster.run(0, &format!("CLIENT NO-TOUCH ON; {idle}")), ":0");
+    assert_eq!(cluster.run(0, idle), ":0");
+}
