@@ -23,7 +23,7 @@ use crate::data::stats::Stats;
 use crate::data::waiting::keep;
 use crate::executor::state::view::view;
 use crate::face::Now;
-use crate::features::forwarding::sharing;
+use crate::features::forwarding::gate as forwardable;
 use crate::features::forwarding::state::Forwarding;
 use crate::features::long_commands::LongWork;
 use crate::features::long_commands::state::abandon_begun;
@@ -195,9 +195,9 @@ fn stop(
 ) -> Gated {
     match verdict {
         Verdict::Pass => return Gated::Passed,
-        Verdict::Later(_) if sharing::has_followers(session, command) => {
+        Verdict::Later(_) if forwardable::has_followers(session, command) => {
             session.is_held_up = false;
-            session.out.error(sharing::WOULD_WAIT);
+            session.out.error(forwardable::WOULD_WAIT);
             finish_refusal(state, session, start);
         }
         Verdict::Later(until) => state.sessions.postpone(session, until),
@@ -417,10 +417,10 @@ fn begin_steps(
     args: &[&[u8]],
 ) -> bool {
     let command = state.index.all()[number];
-    if sharing::has_followers(session, command) && !command.may_write() {
+    if forwardable::has_followers(session, command) && !command.may_write() {
         abandon_begun(&mut state.keyspace);
         session.out.truncate(start);
-        session.out.error(sharing::WOULD_WAIT);
+        session.out.error(forwardable::WOULD_WAIT);
         return false;
     }
     LargeReads!(state).admit(session, now, (number, start))

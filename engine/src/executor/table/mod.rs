@@ -192,6 +192,12 @@ impl Command {
         Ok(())
     }
 
+    /// Whether the command is on data, and its time hardly depends on that.
+    pub(crate) fn is_quick(&self) -> bool {
+        matches!(self.handler, Handler::Data(_))
+            && (self.is(flag::FAST) || self.has(Properties::QUICK))
+    }
+
     /// Whether the command has no other key than its [first](Command::first_key).
     #[inline]
     pub(crate) fn has_one_key(&self) -> bool {

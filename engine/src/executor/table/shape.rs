@@ -1,6 +1,6 @@
 //! What every request needs to know of its command's row, worked out once.
 
-use super::{Command, Handler, Properties, flag, key};
+use super::{Command, Properties, flag, key};
 use crate::acl::{READ, WRITE};
 
 /// The facts of a command's row that every request needs.
@@ -27,14 +27,6 @@ pub(crate) enum Uses {
     AllKeys(u8),
     /// Channels, or words that only stand where keys do.
     More,
-}
-
-impl Command {
-    /// Whether the command is on data, and its time hardly depends on that.
-    pub(crate) fn is_quick(&self) -> bool {
-        matches!(self.handler, Handler::Data(_))
-            && (self.is(flag::FAST) || self.has(Properties::QUICK))
-    }
 }
 
 impl Shape {

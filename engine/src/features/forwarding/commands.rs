@@ -24,7 +24,7 @@ use crate::features::slot_moves::commands::NOT_ALL_RIGHTS;
 use crate::value::number::parse_i64;
 
 /// `CLUSTER AUTHOR id RESP | MEMCACHED address name user ALONE | SHARED`, which a node sends ahead of each command of a client.
-/// It gives no rights. The last word says whether the command [shares](super::sharing) the connection.
+/// It gives no rights. The last word says whether the command [shares](super::state::queues) the connection.
 pub(crate) fn author(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     cluster::cluster_and_session(s)?;
     if s.session.is(alert::LIMITED) && !s.session.acts_for_client {

@@ -7,7 +7,7 @@ use super::state::Merge;
 use crate::client::{Session, alert};
 use crate::config::Config;
 use crate::data::error::CommandError;
-use crate::executor::table::{Begin, Command, Find, KeySpec, Properties, tip};
+use crate::executor::table::{Begin, Command, Find, Handler, KeySpec, Properties, flag, tip};
 use crate::face::Address;
 
 /// Whether a session's commands are forwarded. Those of a client that follows an ASK are not, nor those of one with a
@@ -54,6 +54,21 @@ pub(crate) fn merge_by_tips(command: &Command) -> Option<Merge> {
 pub(crate) fn is_possible(command: &Command, is_queued: bool, has_several_slots: bool) -> bool {
     !command.has(Properties::BOUND_TO_NODE)
         && (!has_several_slots || !is_queued && division(command).is_some())
+}
+
+/// The error for a command that would hold up others on a [shared connection](super::state::queues).
+pub(crate) const WOULD_WAIT: &[u8] = b"TRYAGAIN The command needs a connection of its own";
+
+/// Whether a command may share its connection. A long read can be given up when it has begun, but a long write cannot.
+pub(crate) fn may_share(command: &Command) -> bool {
+    matches!(command.handler, Handler::Data(_))
+        && !command.is(flag::BLOCKING)
+        && (!command.may_write() || command.is_quick())
+}
+
+/// Whether commands of other clients follow this one on a session's connection.
+pub(crate) fn has_followers(session: &Session, command: &Command) -> bool {
+    session.is_shared && may_share(command) && !session.is(alert::MULTI)
 }
 
 /// The error for a command that does not mean the same on the one node that executes a transaction.

@@ -3,7 +3,7 @@
 //! A command becomes one or more parts (`plan`), each for a slot or a shard. They are sent in rounds (`request`): all
 //! parts for one node on one connection of a pool, and again in the next round if that node redirects or cannot serve
 //! yet. Parts for this node take the same way, so they pass the same gates. The client is blocked meanwhile.
-//! Short commands of different clients go together ([`sharing`]).
+//! Short commands of different clients go together ([`state::queues`]).
 //!
 //! The members of a group pass whole clients on to their [`leader`], where they have [`remote`] sessions.
 
@@ -17,7 +17,6 @@ mod plan;
 pub(crate) mod query;
 pub(crate) mod remote;
 mod request;
-pub(crate) mod sharing;
 mod spread;
 pub(crate) mod state;
 mod subscribers;

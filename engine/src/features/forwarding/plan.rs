@@ -6,11 +6,11 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 use bytes::Bytes;
 
-use super::gate::{CROSS_SLOT, division, merge_by_tips, not_in_transaction};
+use super::gate::{CROSS_SLOT, division, may_share, merge_by_tips, not_in_transaction};
 use super::state::cursors::Cursors;
 use super::state::sweep::Sweep;
 use super::state::{Defining, Gathering, Merge, Part, Target};
-use super::{define, query, sharing};
+use super::{define, query};
 use crate::client::{Multi, Session};
 use crate::cluster::{Cluster, SLOTS, slot_of};
 use crate::config::Config;
@@ -39,6 +39,9 @@ view! {
     }
 }
 
+/// The longest request that shares a connection, in bytes.
+const SHORT_BYTES: usize = 16 << 10;
+
 const DOWN: CommandError = CommandError::fixed("CLUSTERDOWN The cluster is down");
 
 #[derive(Clone, Debug)]
@@ -49,7 +52,7 @@ pub(super) struct Plan {
     pub writes: bool,
     /// The command's reply may take any time.
     pub blocks: bool,
-    /// The command may [share](sharing) a connection.
+    /// The command may [share](super::state::queues) a connection.
     pub is_short: bool,
     /// Further steps follow, for a command that changes definitions.
     pub defining: Option<Defining>,
@@ -168,7 +171,8 @@ pub(super) fn of(
             plan.merge = if watches { Merge::Watch } else { Merge::Same };
         }
     }
-    plan.is_short = sharing::is_short(command, &plan);
+    plan.is_short = may_share(command)
+        && matches!(&plan.parts[..], [only] if only.commands.len() <= SHORT_BYTES);
     Ok(plan)
 }
 

@@ -13,7 +13,7 @@ use super::query::Progress;
 use super::state::pool::{Identity, Lease, Sharing, introduce};
 use super::state::queues::Lane;
 use super::state::{Forwarding, Gathering, Leg, Merge, Part, Request, State, Target, Watch};
-use super::{sharing, sweep};
+use super::{gate, sweep};
 use crate::acl::Acl;
 use crate::client::Session;
 use crate::cluster::node::{Node, NodeId};
@@ -487,7 +487,7 @@ impl Request {
         }
         self.obstacle = String::from_utf8_lossy(reason).into();
         state.redirect = redirection(cx.cluster, &self.obstacle);
-        if state.redirect.is_none() && reason != sharing::WOULD_WAIT {
+        if state.redirect.is_none() && reason != gate::WOULD_WAIT {
             self.quick_rounds = 0;
         }
     }

@@ -141,7 +141,7 @@ pub(crate) struct Request {
     pub merge: Merge,
     pub writes: bool,
     pub blocks: bool,
-    /// In its first round it may [share](crate::features::forwarding::sharing) a connection.
+    /// In its first round it may [share](queues) a connection.
     pub is_short: bool,
     pub defining: Option<Defining>,
     pub identity: Identity,

@@ -1,7 +1,8 @@
 //! The clients that wait for replies on each connection to another node.
 //!
-//! Mostly that is one. But the [short commands](crate::features::forwarding::sharing) of one turn share a connection, and with
-//! it the system calls of both nodes.
+//! Mostly that is one. But the short commands of one turn share a connection, and with it the system calls of both nodes.
+//! None of them must wait behind another. So `CLUSTER AUTHOR` tells the node that a command is `SHARED`. If the node cannot
+//! execute it at once, it refuses it, and the command is sent again on a connection of its own.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
