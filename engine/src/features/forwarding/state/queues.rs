@@ -1,8 +1,8 @@
 //! The clients that wait for replies on each connection to another node.
 //!
 //! Mostly that is one. But the short commands of one turn share a connection, and with it the system calls of both nodes.
-//! None of them must wait behind another. So `CLUSTER AUTHOR` tells the node that a command is `SHARED`. If the node cannot
-//! execute it at once, it refuses it, and the command is sent again on a connection of its own.
+//! `CLUSTER AUTHOR` tells the node that a command is `SHARED`. The node refuses one that would be postponed, or is a long read,
+//! and that is sent again on a connection of its own. A large reply, or a write that goes on in steps, still delays the others.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
